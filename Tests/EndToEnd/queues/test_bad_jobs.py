@@ -7,10 +7,15 @@ from harness import Cluster, eventually, fields, same
 
 
 @pytest.fixture(scope="module")
-def ask():
+def node():
     with Cluster(1) as cluster:
         cluster.start()
-        yield cluster[0].resp().must
+        yield cluster[0]
+
+
+@pytest.fixture(scope="module")
+def ask(node):
+    return node.resp().must
 
 
 def receive(ask, queue, *options):
@@ -42,3 +47,11 @@ def test_a_recalled_receive_costs_no_attempt(ask, lanes):
     same(receive(ask, queue), [])
     same(ask("QUEUE.RECALL", queue, "lost"), "OK")
     same([message["attempts"] for message in receive(ask, queue)], [1] * 6)
+
+
+def test_a_receive_is_recalled_by_http(node, ask):
+    ask("QUEUE.PUBLISH", "by-http", "a")
+    same(len(node.http("POST", "/v1/queues/by-http/receive", {"id": "lost"}).json["messages"]), 1)
+    answer = node.http("DELETE", "/v1/queues/by-http/receives/lost")
+    same((answer.status, answer.json), (200, {"id": "lost"}))
+    same([message["attempts"] for message in receive(ask, "by-http")], [1])

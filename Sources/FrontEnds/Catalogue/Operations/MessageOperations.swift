@@ -57,7 +57,8 @@ enum MessageOperations {
                 receive.terms = try ReceiveTerms(perKey: 1, attempt: given[recalledID])
                 receive.terms?.onlyRepeats = true
                 return .receive(receive)
-            },
+            }
+            .answersHTTP(.single(.name("id"))) { try $1[recalledID] },
         // The connection repeats this receive for as long as the subscription lasts, and it writes the answer itself.
         QueueDefinition("subscribe", "Pushes messages as they come and returns the number of subscriptions.")
             .note("It needs RESP3. A push is `queue-message`, the queue and a delivery.")
