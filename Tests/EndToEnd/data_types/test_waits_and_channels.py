@@ -124,6 +124,18 @@ def test_a_subscriber_that_reads_nothing_is_closed(cluster):
     refused(client("SUBSCRIBE", "x" * 1_025), "LIMIT", "1024 bytes")
 
 
+def test_a_subscriber_that_is_behind_can_still_subscribe(cluster):
+    listener, client = subscriber(cluster[0], "SUBSCRIBE", "early"), cluster[0].resp()
+    for _ in range(16):
+        same(client("PUBLISH", "early", "x" * 2**20), 1)
+    late = [f"late-{number}" for number in range(3)]
+    for channel in late:
+        listener.send("SUBSCRIBE", channel)
+        eventually("the message has a receiver", lambda channel=channel: client("PUBLISH", channel, "result") == 1)
+    pushes = [listener.reply()[:2] for _ in range(16 + 2 * len(late))]
+    same([channel for kind, channel in pushes if kind == "message"], ["early"] * 16 + late)
+
+
 def test_subscriptions_and_lists_of_channels_are_bounded():
     with Cluster(1, flags=["--shards", 1]) as cluster:
         cluster.start()

@@ -18,7 +18,7 @@ extension RESPConnectionHandler {
             do throws(RESPError) {
                 while hasMore, !isClosing, !isPushingBack {
                     takePlainCommands()
-                    guard writer.buffer.readableBytes <= Self.flushBytes else { break }
+                    guard writer.buffer.readableBytes <= Self.flushBytes || !isWritable else { break }
                     if takePlainRun() || takeRun() { continue }
                     guard let command = try input.parser.next() else {
                         hasMore = false

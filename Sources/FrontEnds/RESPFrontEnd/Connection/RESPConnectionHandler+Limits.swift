@@ -13,10 +13,11 @@ extension RESPConnectionHandler {
     var isPushingBack: Bool {
         if gate.isHolding || isGivingWay || headNumber < selectionEnd { return true }
         if replies.count >= services.configuration.pipelineDepth { return true }
-        if writer.buffer.readableBytes > services.configuration.outboundBytes { return true }
         // Commands may wait for ever, so they leave half of the budget to those that run.
         if replies.commandBytes >= RequestBudget.unit, budget.used > budget.limit / 2 { return true }
-        return !isWritable
+        if hasRoomForAnswers { return false }
+        // Celery subscribes to thousands of results before it reads any, and would miss those of an unread SUBSCRIBE.
+        return channels?.reserve(backlog: writer.buffer.readableBytes) != true
     }
 
     private static let longestSlice = TimeAmount.milliseconds(8)

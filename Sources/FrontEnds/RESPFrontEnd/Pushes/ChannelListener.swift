@@ -52,6 +52,11 @@ final class ChannelListener {
         try? reservation.grow(to: bytes, from: budget)
     }
 
+    /// Returns false if so much output may not wait for the client. Without a login, none may.
+    func reserve(backlog bytes: Int) -> Bool {
+        hub != nil && bytes <= ChannelLimits.backlogBytes && (try? backlog.grow(to: bytes, from: budget)) != nil
+    }
+
     func wants(_ delivery: Subscriber.Delivery) -> Bool {
         topics.contains(Topic(delivery.pattern ?? delivery.message.channel, isPattern: delivery.pattern != nil))
     }

@@ -100,8 +100,7 @@ extension RESPConnectionHandler {
         guard takesPushes, let channels else { return }
         for delivery in deliveries where channels.wants(delivery) {
             let behind = writer.buffer.readableBytes + channels.heldBytes + delivery.message.bytes
-            guard behind <= ChannelLimits.backlogBytes, (try? channels.backlog.grow(to: behind, from: budget)) != nil
-            else {
+            guard channels.reserve(backlog: behind) else {
                 return cutOff("is \(behind) bytes of messages behind, of \(ChannelLimits.backlogBytes) at most")
             }
             if channels.heldBytes > 0 || awaitRate(for: channels) { channels.hold(delivery) } else { send(delivery) }
