@@ -94,6 +94,22 @@ struct PatienceTests {
         #expect(solo.raft.role == (isAnswered ? .leader : .follower))
     }
 
+    @Test("A new leader waits for its first answers twice as long as its votes took")
+    func distantLeader() {
+        var solo = Solo()
+        _ = solo.timeout()
+        _ = solo.receive(2, .preVoteReply(VoteReply(term: solo.raft.term.next, granted: true)))
+        _ = solo.persist()
+        solo.advance(1_700)
+        _ = solo.receive(2, .voteReply(VoteReply(term: solo.raft.term, granted: true)))
+        let ticksInOffice = (0..<100).count { _ in
+            solo.advance(50)
+            _ = solo.step(.tick)
+            return solo.raft.role == .leader
+        }
+        #expect(ticksInOffice == 3_400 / 50)
+    }
+
     /// Leads, has a goal and both connections, and has just sent a heartbeat at a multiple of 200 ms.
     private func idleLeader(hasGoal: Bool = true, leaseReads: Bool = false) -> Solo {
         var solo = Solo { ($0.leaseReads, $0.preferredLeader) = (leaseReads, NodeID(1)) }

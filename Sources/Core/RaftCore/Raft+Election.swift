@@ -99,6 +99,7 @@ extension Raft {
         term = termToStandFor
         vote = own.ballot
         votedAt = now
+        stoodAt = now
         leaderlessTerms += 1
         trustedUntil = .zero
         matchedIndex = commitIndex
@@ -223,6 +224,8 @@ extension Raft {
         followMembership(now)
         uncommitted = log.cost(commitIndex.next, through: log.lastIndex)
         nextHeartbeat = now
+        // The first answers take about as long as the votes did. To step down before would only repeat the election.
+        excuse.until = now + min(now.since(stoodAt) * 2, RaftConfiguration.longestAllowance)
         handover.began(now)
         noopIndex = log.lastIndex.next
         appendOwn(.noop, [])
@@ -252,7 +255,9 @@ extension Raft {
         }
         guard now > end else { return }
         // A leader that was held up itself, as by a sync, has asked nobody. It is excused once for each silence.
-        if now > heartbeatDue + short, excuse.silence != end { excuse = (silence: end, until: now + short) }
+        if now > heartbeatDue + short, excuse.silence != end {
+            excuse = (silence: end, until: max(excuse.until, now + short))
+        }
         guard now > excuse.until else { return }
         becomeFollower(term: term, leader: nil, now, &effects)
     }

@@ -70,6 +70,8 @@ package struct Raft: Sendable {
     var leaderlessTerms: UInt64 = 0
     /// The moment of a vote that has not reached the disk yet.
     var votedAt: Instant?
+    /// The moment at which it last asked for votes.
+    var stoodAt = Instant.zero
     var amnesia: Amnesia?
 
     var followers: [Progress] = []
