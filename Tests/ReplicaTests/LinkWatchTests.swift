@@ -13,12 +13,16 @@ struct LinkWatchTests {
     private func hindrances(
         redis: [PulseState.Redis] = [.untried, .untried, .untried],
         kernelsRoundTrip: Interval? = nil,
+        broken: Set<Int> = [],
         delay: (Set<Int>, Int) -> Int = { _, _ in 0 }
     ) -> [HealthWatch.Hindrance?] {
         let ids = (0..<3).map { NodeID($0) }
         var watches = ids.map { own in
             var watch = LinkWatch()
-            for peer in ids where peer != own { watch.connected(peer, version: PeerFeature.pulses.version) }
+            watch.lacksLink = broken.contains(Int(own.rawValue))
+            for peer in ids where peer != own && broken != [Int(own.rawValue), Int(peer.rawValue)] {
+                watch.connected(peer, version: PeerFeature.pulses.version)
+            }
             return watch
         }
         var found: [HealthWatch.Hindrance?] = [nil, nil, nil]
@@ -176,6 +180,13 @@ struct LinkWatchTests {
     func distant() {
         #expect(hindrances { ends, step in ends.contains(2) && step > 30 ? 3 : 0 } == [nil, nil, .distant])
         #expect(hindrances { ends, _ in ends == [0, 1] ? 3 : 0 } == [.distant, .distant, nil])
+    }
+
+    @Test("a node that lacks a link does not seem better placed than the one that reaches everybody")
+    func bridge() {
+        let found = hindrances(broken: [1, 2]) { ends, step in ends.contains(1) && step > 30 ? 3 : 0 }
+        #expect(found == [nil, .distant, nil])
+        #expect(hindrances(broken: [1, 2]) == [nil, nil, nil])
     }
 
     @Test("nobody is hindered by one pause, or by links that are all slow")

@@ -8,7 +8,7 @@ package struct Pulse: FieldList, Sendable, Equatable {
     /// A reading of the sender's clock, which the receiver returns at once as `pong`.
     var ping: UInt64?
     var pong: UInt64?
-    /// The number of the sender's links that have lately been slow, or are not timed yet.
+    /// The number of the sender's links that have lately been slow, are not timed yet, or are broken.
     var slowLinks = 0
     var state = PulseState()
 
@@ -106,6 +106,9 @@ package struct LinkWatch: Sendable {
     package var leaders: [NodeID] = []
     /// Whether this node is one of them.
     package var isLeading = false
+    /// Whether a peer that others reach has no link to this node. That counts as a slow link, or the node would seem
+    /// better placed than one that reaches everybody.
+    package var lacksLink = false
     private var links = OrderedMap<NodeID, Link>()
     private var own = Pulse()
     private var cutOffSince: Instant?
@@ -132,6 +135,8 @@ package struct LinkWatch: Sendable {
     /// Whether a peer has more slow links than this node, and so is to blame for the one between them. Nobody may stay
     /// out of the cache for such a leader, because it can hand its shards only to a node that has a lease.
     package func hasWorseLinks(_ peer: NodeID) -> Bool { links[peer]?.heard?.slowLinks ?? 0 > own.slowLinks }
+
+    private var brokenLinks: Int { lacksLink ? 1 : 0 }
 
     private func isLeader(_ peer: NodeID) -> Bool {
         links[peer]?.heard?.state.served.isEmpty == false || leaders.contains(peer)
@@ -185,7 +190,7 @@ package struct LinkWatch: Sendable {
         own.state = state
         for (peer, end) in congestedUntil where end <= now { congestedUntil[peer] = nil }
         // A slow link is told before it has lasted, or the first node to judge would seem the only one to have it.
-        own.slowLinks = links.count { congestedUntil[$0.key] != nil || $0.value.seemsSlow(now: now) }
+        own.slowLinks = brokenLinks + links.count { congestedUntil[$0.key] != nil || $0.value.seemsSlow(now: now) }
         hindrance = judge(now)
         var due: [(peer: NodeID, pulse: Pulse)] = []
         for (peer, link) in links where now >= link.nextPing || own != before {
@@ -223,7 +228,7 @@ package struct LinkWatch: Sendable {
         cutOffSince = isCutOff ? cutOffSince ?? now : nil
         if let cutOffSince, now.since(cutOffSince) >= Self.redisPatience { return .cutOffFromRedis }
         let slowLinks = links.count { congestedUntil[$0.key] != nil || $0.value.lasting ?? .zero >= Self.slowRoundTrip }
-        let isWorse = links.contains { $0.value.heard?.slowLinks ?? .max < slowLinks }
+        let isWorse = slowLinks > 0 && links.contains { $0.value.heard?.slowLinks ?? .max < slowLinks + brokenLinks }
         return pace.handsOver(isWanted: isWorse, now: now) ? .distant : nil
     }
 }
