@@ -2,6 +2,7 @@
 import NIOCore
 import NIOEmbedded
 import Synchronization
+import SynclineCacheCore
 import Testing
 
 @testable import SynclineFrontEndSupport
@@ -46,27 +47,16 @@ struct ServerInfoTests {
         #expect(info["qbuf"] == "10" && info["tot-mem"] == "10")
     }
 
-    private func info(_ section: String, _ shards: [KeyFigures?], keys: UInt64?) async -> String {
-        var status = await FakeAdministration().status()
-        status.shards = shards.map { figures in
-            var shard = status.shards[0]
-            shard.keys = figures.map { [$0] }
-            return shard
-        }
+    private func info(_ section: String, keys: [KeyFigures] = []) async -> String {
         let facts = ServerInfo.Facts(services: CacheWorld().services, protocolPort: 1, cache: nil, now: .now())
-        return ServerInfo.info([section], facts, status, keys: keys.map { [$0] } ?? [])
+        return ServerInfo.info([section], facts, await FakeAdministration().status(), keys: keys)
     }
 
     @Test("INFO keyspace tells how many keys there are, how many of them expire, and when on average")
     func keyspace() async {
-        let shards = [KeyFigures(count: 3, expiring: 1, life: 1_000), KeyFigures(count: 1, expiring: 1, life: 2_000)]
-        let title = "# Keyspace\r\n"
-        #expect(await info("keyspace", shards, keys: 4) == title + "db0:keys=4,expires=2,avg_ttl=1500\r\n")
-        // As many again in shards that have no copy on this node.
-        #expect(await info("keyspace", shards, keys: 8) == title + "db0:keys=8,expires=4,avg_ttl=1500\r\n")
-        #expect(await info("keyspace", [KeyFigures()], keys: 0) == title)
-        #expect(await info("keyspace", [nil], keys: nil) == title)
-        #expect(await info("keyspace", [], keys: 5) == title + "db0:keys=5,expires=0,avg_ttl=0\r\n")
+        var keys = KeyFigures(count: 3, expiring: 1, meanLife: 1_000)
+        keys.add(KeyFigures(count: 5, expiring: 3, meanLife: 2_000))
+        #expect(await info("keyspace", keys: [KeyFigures(), keys]) == "# Keyspace\r\ndb1:keys=8,expires=4,avg_ttl=1750\r\n")
     }
 
     @Test("commands are counted, also those of connections that have ended")
@@ -82,7 +72,7 @@ struct ServerInfoTests {
 
     @Test("INFO memory tells what is used, in bytes and for people")
     func memory() async {
-        let text = await info("memory", [], keys: nil)
+        let text = await info("memory")
         for name in ["syncline_memory_other", "used_memory_rss", "used_memory_peak", "total_system_memory"] {
             let line = text.split(separator: "\r\n").first { $0.hasPrefix(name + ":") }
             #expect(line.flatMap { Int($0.dropFirst(name.count + 1)) }.map { $0 > 1 << 20 } == true, "\(name)")

@@ -58,7 +58,8 @@ struct StoreReplicaTests {
         for (answered, counts) in [([1], [1, 0, 1, 1]), ([2, 3], [1, 0, 0, 0])] as [([UInt64], [UInt64])] {
             #expect(shard.synchronise().replies.map(\.id.number) == answered)
             for (database, count) in zip(CacheDatabase.all, counts) {
-                #expect(try shard.solo.answer(.cache(.count(database))) == .cache(.count(count)))
+                let figures = CacheInformation.figures(KeyFigures(count: count), ShardTally(keys: count))
+                #expect(try shard.solo.answer(.cache(.count(database))) == .cache(figures))
             }
             shard.solo.pass(milliseconds: 10)
         }

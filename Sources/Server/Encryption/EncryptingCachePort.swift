@@ -306,7 +306,7 @@ package final class EncryptingCachePort: CachePort {
         inner.scan(cursor: cursor, count: count, in: database, only: type, completion: completion)
     }
 
-    package func count(in database: CacheDatabase, completion: @escaping (Result<UInt64, CacheFailure>) -> Void) {
+    package func count(in database: CacheDatabase, completion: @escaping (Result<KeyFigures, CacheFailure>) -> Void) {
         inner.count(in: database, completion: completion)
     }
 

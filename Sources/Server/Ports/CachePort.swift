@@ -124,7 +124,7 @@ package protocol CachePort: AnyObject {
     func randomCursor() -> UInt64
 
     /// DBSIZE: keys in the cluster.
-    func count(in database: CacheDatabase, completion: @escaping (Result<UInt64, CacheFailure>) -> Void)
+    func count(in database: CacheDatabase, completion: @escaping (Result<KeyFigures, CacheFailure>) -> Void)
 
     /// Whether the cluster can have keys outside database 0.
     var hasDatabases: Bool { get }

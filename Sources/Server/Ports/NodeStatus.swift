@@ -1,22 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+package import SynclineCacheCore
 package import SynclinePlacementCore
 package import SynclinePrimitives
-
-/// The counts of the keys of one database in one shard.
-package struct KeyFigures: Sendable, Equatable {
-    package var count: UInt64
-    /// The number of keys that expire. Together they have `life` milliseconds left.
-    package var expiring: UInt64
-    package var life: Double
-    /// Whether transactions are prepared, whose clients may have been answered although their keys are not counted yet.
-    package var isChanging: Bool = false
-
-    package init(count: UInt64 = 0, expiring: UInt64 = 0, life: Double = 0) {
-        self.count = count
-        self.expiring = expiring
-        self.life = life
-    }
-}
 
 package struct ShardStatus: Sendable, Equatable {
     package var shard: ShardID
@@ -33,6 +18,8 @@ package struct ShardStatus: Sendable, Equatable {
     package var objects: Int
     /// The counts of the cache's keys, or nil where Redis has the keys.
     package var keys: [KeyFigures]?
+    /// Whether transactions are prepared, whose clients may have been answered although their keys are not counted yet.
+    package var areKeysChanging: Bool = false
     /// Whether the replica has lost data, and no leader has filled it yet.
     package var isUnfilled: Bool = false
     package private(set) var holders: [String] = []

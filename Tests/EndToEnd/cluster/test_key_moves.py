@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The keys move into one shard and out again, while clients use them."""
 
+import re
 import shutil
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from urllib.request import urlopen
 
 import pytest
 
@@ -77,6 +81,46 @@ def test_keys_gather_and_spread_and_no_request_fails(cluster):
     same(findings(cluster[0], "keys"), [("ok", "The keys are in shard 1.")])
     join(cluster)
     eventually("doctor advises to spread the keys", lambda: findings(cluster[0], "keys")[0][0] == "warning")
+
+
+def test_a_node_without_the_keys_tells_how_many_expire():
+    with Cluster(4, flags=[*FLAGS, "--key-shards", 1]) as cluster:
+        cluster.start()
+        arrived(cluster, 1)
+        client = cluster[0].resp()
+        client.must("MSET", "lasting", 1, "other", 2)
+        client.must("SET", "passing", 3, "EX", 1_000)
+
+        def is_counted(node):
+            keys = node.redis().info("keyspace").get("db0", {})
+            return (keys.get("keys"), keys.get("expires")) == (3, 1) and 500_000 < keys["avg_ttl"] <= 1_000_000
+
+        eventually("all nodes count the keys", lambda: all(map(is_counted, cluster)))
+
+
+class BusyLoop(BaseHTTPRequestHandler):
+    """Passes on the pages of the server's `node`, whose loop then seems to have a full core beside an I/O thread."""
+
+    def do_GET(self):
+        with urlopen(f"http://{HOST}:{self.server.node.http_port}{self.path}") as answer:
+            page = answer.read()
+        self.server.seconds += 1_000
+        page = re.sub(rb"(?m)^(syncline_loop_processor_seconds_total\S*) .*", rb"\1 %d" % self.server.seconds, page)
+        self.send_response(200)
+        self.send_header("Content-Length", len(page))
+        self.end_headers()
+        self.wfile.write(page)
+
+
+def test_doctor_advises_to_spread_the_keys_of_a_full_core():
+    with Cluster(1, flags=[*FLAGS, "--io-threads", 1]) as cluster, ThreadingHTTPServer((HOST, 0), BusyLoop) as proxy:
+        cluster.start()
+        arrived(cluster, 1)
+        proxy.node, proxy.seconds = cluster[0], 0
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        report = run(program(), "doctor", "--http", f"{HOST}:{proxy.server_port}", status=None).stdout
+        proxy.shutdown()
+        assert "Its leader has a full core." in report and f"key-shards={SHARDS}" in report
 
 
 def test_counts_scans_and_flushes_miss_no_key_that_moves(cluster):

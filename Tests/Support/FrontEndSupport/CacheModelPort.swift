@@ -338,10 +338,10 @@ final class CacheModelPort: CachePort {
         deliver("scan \(cursor) \(count)") { completion(failure.map { .failure($0) } ?? .success(page)) }
     }
 
-    func count(in database: CacheDatabase, completion: @escaping (Result<UInt64, CacheFailure>) -> Void) {
+    func count(in database: CacheDatabase, completion: @escaping (Result<KeyFigures, CacheFailure>) -> Void) {
         let count = entries.keys.count { $0.database == database && current($0) != nil }
         let failure = failure
-        deliver("count") { completion(failure.map { .failure($0) } ?? .success(UInt64(count))) }
+        deliver("count") { completion(failure.map { .failure($0) } ?? .success(KeyFigures(count: UInt64(count)))) }
     }
 
     func removeAll(in databases: DatabaseSet, completion: @escaping (CacheFailure?) -> Void) {

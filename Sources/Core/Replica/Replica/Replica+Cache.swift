@@ -265,8 +265,10 @@ extension Replica {
         case .count(let database) where state.cache.store.isWrittenBack:
             effects.backingStoreWalks.append(BackingStoreWalk(id: id, node: from, kind: .count, database: database))
         case .count(let database):
-            let count = CacheInformation.count(UInt64(state.cache.store.figures(of: database).count))
-            reply(.answer(.cache(state.cache.tally(of: database).map { .tally($0) } ?? count)), id, to: from, &effects)
+            let figures = KeyFigures(state.cache.store.figures(of: database), stamp: cacheStamp(now))
+            let tally = state.cache.tally(of: database) ?? ShardTally(keys: figures.count)
+            let count: CacheInformation = state.rules >= .tenth ? .figures(figures, tally) : .count(figures.count)
+            reply(.answer(.cache(count)), id, to: from, &effects)
         case .scan(let cursor, let count, let database, _, _)
         where cursor >= CacheQuery.backingStoreCursor && state.cache.store.isWrittenBack:
             let kind = BackingStoreWalk.Kind.scan(cursor: cursor - CacheQuery.backingStoreCursor, count: Int(count))

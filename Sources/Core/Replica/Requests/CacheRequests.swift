@@ -62,6 +62,8 @@ package enum CacheInformation: Sendable, Equatable {
     /// The answer to `scan` if another shard has the keys at the cursor.
     indirect case moved(SlotPlace)
     indirect case tally(ShardTally)
+    /// The answer to `count` from rule set 10 on.
+    indirect case figures(KeyFigures, ShardTally)
 }
 
 extension CacheQuery: ByteCodable {
@@ -144,6 +146,7 @@ extension CacheInformation: ByteCodable {
         case .slot(let answer): writer.put(Byte(9), answer)
         case .moved(let place): writer.put(Byte(10), place)
         case .tally(let tally): writer.put(Byte(11), tally)
+        case .figures(let figures, let tally): writer.put(Byte(12), figures, tally)
         }
     }
 
@@ -160,6 +163,7 @@ extension CacheInformation: ByteCodable {
         case 9: self = try .slot(reader.read())
         case 10: self = try .moved(reader.read())
         case 11: self = try .tally(reader.read())
+        case 12: self = try .figures(reader.read(), reader.read())
         case let tag: throw .unknownTag(what: "cache information", value: UInt64(tag))
         }
     }

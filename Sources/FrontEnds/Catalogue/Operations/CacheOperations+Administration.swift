@@ -28,7 +28,7 @@ extension CacheOperations {
             },
         CacheDefinition("countKeys", "Returns how many keys a database has.")
             .route(.get, "/v1/keys/count").takesKeys([]) { _ in .count(.zero) }
-            .answers(.single(.number("keys"))) { if case .count(let count) = $0 { count } else { nil } },
+            .answers(.single(.number("keys"))) { if case .figures(let figures) = $0 { figures.count } else { nil } },
         CacheDefinition("clearCache", "Empties the database `db`, or else all that the caller may clear.")
             .route(.post, "/v1/cache/clear").takesKeys([]) { _ in .removeAll }
             .answers(.single(.flag("cleared"))) { $0 == .removedAll ? true : nil },

@@ -242,20 +242,20 @@ extension RESPConnectionHandler {
     /// Counts each database. It answers nothing where Redis has the keys, and zero if a shard that has no replica on
     /// this node does not answer.
     /// - Parameter isAsked: Whether other nodes are also asked for the databases of which this one has no key.
-    private func countKeys(_ status: NodeStatus, isAsked: Bool, _ completion: @escaping ([UInt64]) -> Void) {
+    private func countKeys(_ status: NodeStatus, isAsked: Bool, _ completion: @escaping ([KeyFigures]) -> Void) {
         let known = status.shards.compactMap(\.keys)
         guard let cache, known.count == status.shards.count else { return completion([]) }
-        let own = CacheDatabase.all.map { database in known.reduce(0) { $0 + $1[database.number].count } }
+        let own = CacheDatabase.all.map { database in known.reduce(into: KeyFigures()) { $0.add($1[database.number]) } }
         let isWhole = known.count >= caller.shardCount
-        guard !isWhole || known.contains(where: { $0[0].isChanging }) else { return completion(own) }
-        let wanted = CacheDatabase.all.filter { isAsked || $0 == .zero || $0 == database || own[$0.number] > 0 }
-        var (counts, open) = (own.map { isWhole ? $0 : 0 }, wanted.count)
+        guard !isWhole || status.shards.contains(where: \.areKeysChanging) else { return completion(own) }
+        let wanted = CacheDatabase.all.filter { isAsked || $0 == .zero || $0 == database || own[$0.number].count > 0 }
+        var (counts, open) = (own.map { isWhole ? $0 : KeyFigures() }, wanted.count)
         context?.eventLoop.assumeIsolated().scheduleTask(in: Self.longestCount) {
             if exchange(&open, with: 0) > 0 { completion(counts) }
         }
         for database in wanted {
             cache.perform(.count(database), as: "INFO") { result in
-                if case .count(let count) = result { counts[database.number] = count }
+                if case .figures(let figures) = result { counts[database.number] = figures }
                 open -= 1
                 if open == 0 { completion(counts) }
             }

@@ -41,9 +41,9 @@ enum ServerInfo {
 
     static func hasKeyspace(_ wanted: [String]) -> Bool { isAll(wanted) || wanted.contains("keyspace") }
 
-    /// - Parameter keys: The cluster's number of keys in each database, as far as known.
+    /// - Parameter keys: The cluster's keys in each database, as far as known.
     /// - Parameter status: Nil leaves out what only the loops can tell.
-    static func info(_ wanted: [String], _ facts: Facts, _ status: NodeStatus?, keys: [UInt64]) -> String {
+    static func info(_ wanted: [String], _ facts: Facts, _ status: NodeStatus?, keys: [KeyFigures]) -> String {
         var sections: [(String, [(String, String)])] = [
             ("Server", server(facts, status)), ("Clients", clients(facts)), ("Memory", memory(facts.services)),
             ("Persistence", [("loading", "0"), ("aof_enabled", "1")]),
@@ -53,7 +53,7 @@ enum ServerInfo {
             ("Commandstats", commands(facts.services.figures)),
             ("Cluster", status.map(cluster) ?? [("cluster_enabled", "0")]),
         ]
-        if let status { sections.append(("Keyspace", keys.enumerated().flatMap { keyspace(status, $0, $1) })) }
+        if status != nil { sections.append(("Keyspace", keyspace(keys))) }
         let all = isAll(wanted)
         let isDefault = !wanted.contains("all") && !wanted.contains("everything")
         return
@@ -94,17 +94,11 @@ enum ServerInfo {
         ]
     }
 
-    /// As Redis, nothing of an empty database. How many keys expire is known of the shards that have a replica on this
-    /// node; in the others it is taken to be the same part.
-    private static func keyspace(_ status: NodeStatus, _ database: Int, _ keys: UInt64) -> [(String, String)] {
-        guard keys > 0 else { return [] }
-        let known = status.shards.compactMap { $0.keys?[database] }
-        let count = known.reduce(0) { $0 + $1.count }
-        let expiring = known.reduce(0) { $0 + $1.expiring }
-        let life = known.reduce(0) { $0 + $1.life }
-        let expires = count == 0 ? 0 : (Double(keys) * Double(expiring) / Double(count)).rounded()
-        let average = expiring == 0 ? 0 : life / Double(expiring)
-        return [("db\(database)", "keys=\(keys),expires=\(UInt64(expires)),avg_ttl=\(UInt64(average))")]
+    /// As in Redis, an empty database has no line.
+    private static func keyspace(_ databases: [KeyFigures]) -> [(String, String)] {
+        databases.enumerated().filter { $1.count > 0 }.map { number, keys in
+            ("db\(number)", "keys=\(keys.count),expires=\(keys.expiring),avg_ttl=\(keys.meanLife)")
+        }
     }
 
     /// Linux tells the peak of the process in KiB.

@@ -60,6 +60,7 @@ package struct CacheEncoder: Sendable {
         case .keys(let found) where shape == .oneKey: bulk(found.first?.name, into: &writer)
         case .keys(let found): keys(found, into: &writer)
         case .count(let count): writer.integer(Int(clamping: count))
+        case .figures(let figures): writer.integer(Int(clamping: figures.count))
         case .removedAll: writer.simple("OK")
         case .line, .statistics, .flushed, .evicted, .resealed, .transacted, .convoyed, .checkFailed, .scripted:
             return Problem.unanswered.line

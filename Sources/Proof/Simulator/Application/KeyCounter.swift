@@ -64,7 +64,8 @@ final class KeyCounter {
 
     private func check(finding keys: [CacheKey], then next: @escaping () -> Void) {
         ask(.count(.zero)) { [unowned self] count in
-            expect(count == .count(UInt64(keys.count)), "\(keys.count) keys are counted as \(count)")
+            let number: UInt64? = if case .figures(let figures) = count { figures.count } else { nil }
+            expect(number == UInt64(keys.count), "\(keys.count) keys are counted as \(count)")
             ask(.keys(KeyPattern(Array("*".utf8)))) { [unowned self] listed in
                 let found = if case .keys(let found) = listed { found.sorted() } else { [CacheKey("no list")] }
                 expect(found == keys, "\(keys) are listed as \(listed)")

@@ -115,9 +115,14 @@ extension LoopCache {
 
     // MARK: All shards
 
-    func count(in database: CacheDatabase, completion: @escaping (Result<UInt64, CacheFailure>) -> Void) {
+    func count(in database: CacheDatabase, completion: @escaping (Result<KeyFigures, CacheFailure>) -> Void) {
         guard database == .zero || hasDatabases else { return completion(.failure(.noDatabases)) }
-        sum(of: .count(database), over: loop.map.shardIDs) { completion($0.map(\.count)) }
+        var figures = KeyFigures()
+        sum(of: .count(database), over: loop.map.shardIDs, noting: { figures.add($0) }) { result in
+            guard case .success(let tally) = result else { return completion(result.map { _ in figures }) }
+            figures.count = tally.count
+            completion(.success(figures))
+        }
     }
 
     func removeAll(in databases: DatabaseSet, completion: @escaping (CacheFailure?) -> Void) {
@@ -151,6 +156,7 @@ extension LoopCache {
         of query: CacheQuery,
         over shards: [ShardID],
         with earlier: ShardTally = .vacant,
+        noting note: @escaping (KeyFigures) -> Void = { _ in },
         completion: @escaping (Result<ShardTally, CacheFailure>) -> Void
     ) {
         var sum = earlier
@@ -162,6 +168,9 @@ extension LoopCache {
                 switch response {
                 case .cache(.count(let number)): sum.add(ShardTally(keys: number))
                 case .cache(.tally(let tally)): sum.add(tally)
+                case .cache(.figures(let figures, let tally)):
+                    note(figures)
+                    sum.add(tally)
                 case .cache(.done): break
                 default: failure = failure ?? CacheFailure(response)
                 }

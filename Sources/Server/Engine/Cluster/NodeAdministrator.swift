@@ -220,6 +220,8 @@ extension ShardLoop {
         return hosted.compactMap { hosted in
             guard let replica = hosted?.replica else { return nil }
             let raft = replica.raft
+            let cache = replica.state.cache
+            let stamp = replica.cacheStamp(context.clock.now())
             var status = ShardStatus(
                 shard: replica.shard,
                 role: replica.halted == nil ? "\(raft.role)" : "halted",
@@ -233,28 +235,13 @@ extension ShardLoop {
                 appliedIndex: replica.state.applied.rawValue,
                 sessions: replica.state.locks.sessionCount,
                 objects: replica.state.locks.objectCount,
-                keys: KeyFigures.all(replica.state.cache, stamp: replica.cacheStamp(context.clock.now()))
+                keys: cache.store.isWrittenBack
+                    ? nil : CacheDatabase.all.map { KeyFigures(cache.store.figures(of: $0), stamp: stamp) }
             )
+            status.areKeysChanging = cache.transactions.preparedCount > 0 || cache.slots?.leaving != nil
             status.isUnfilled = raft.hasForgotten
             status.place(by: map, learners: raft.membership.learners.map(\.node))
             return status
-        }
-    }
-}
-
-extension KeyFigures {
-    /// Returns the figures of each database, or nil if Redis has the keys.
-    fileprivate static func all(_ cache: CacheState, stamp: UInt64) -> [KeyFigures]? {
-        guard !cache.store.isWrittenBack else { return nil }
-        return CacheDatabase.all.map(cache.store.figures).map { held in
-            let remaining = Double(held.expirySum) - Double(held.expiringCount) * Double(stamp)
-            var figures = KeyFigures(
-                count: UInt64(held.count),
-                expiring: UInt64(held.expiringCount),
-                life: max(0, remaining)
-            )
-            figures.isChanging = cache.transactions.preparedCount > 0 || cache.slots?.leaving != nil
-            return figures
         }
     }
 }

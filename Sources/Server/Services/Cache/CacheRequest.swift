@@ -147,6 +147,7 @@ package enum CacheResult: Sendable, Equatable {
     case page(CachePage)
     case keys([CacheKey])
     case count(UInt64)
+    indirect case figures(KeyFigures)
     case removedAll
     indirect case line(LineReport)
     indirect case statistics(CacheStatistics)

@@ -79,7 +79,7 @@ package final class CacheService {
             hub.ask(question, for: host.accessContext.login, on: loop, completion: completion)
         case .keys(let pattern, let database): KeyWalk(self, database, KeyFilter(pattern, isShown), completion).next(0)
         case .randomKey(let database): anyKey(CacheScan(cursor: port.randomCursor(), in: database), isShown, completion)
-        case .count(let database): port.count(in: database) { completion(Self.result($0) { .count($0) }) }
+        case .count(let database): port.count(in: database) { completion(Self.result($0) { .figures($0) }) }
         case .removeAll: perform(.clear(.all), completion: completion)
         case .clear(let databases):
             port.removeAll(in: databases) { completion($0.map { .failed(Problem($0)) } ?? .removedAll) }
