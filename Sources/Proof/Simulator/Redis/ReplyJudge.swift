@@ -67,8 +67,9 @@ struct ReplyJudge {
         case (.randomKey(let database), .keys(let found)):
             let all = model.keys(in: database)
             return found.isEmpty ? all.isEmpty : known(found).allSatisfy(all.contains)
-        case (.count(let database), .count(let count)):
-            return knowsAllKeys ? count == model.keys(in: database).count : count >= model.keys(in: database).count
+        case (.count(let database), .figures(let keys)):
+            let modelled = model.keys(in: database).count
+            return knowsAllKeys ? keys.count == modelled : keys.count >= modelled
         default: return true
         }
     }
