@@ -59,7 +59,8 @@ struct StoreReplicaTests {
             #expect(shard.synchronise().replies.map(\.id.number) == answered)
             for (database, count) in zip(CacheDatabase.all, counts) {
                 let figures = CacheInformation.figures(KeyFigures(count: count), ShardTally(keys: count))
-                #expect(try shard.solo.answer(.cache(.count(database))) == .cache(figures))
+                #expect(try shard.solo.answer(.cache(.count(database))) == .cache(.count(count)))
+                #expect(try shard.solo.answer(.cache(.count(database, isDetailed: true))) == .cache(figures))
             }
             shard.solo.pass(milliseconds: 10)
         }

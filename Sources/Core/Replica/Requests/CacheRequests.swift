@@ -9,7 +9,8 @@ package enum CacheQuery: Sendable, Equatable {
     /// To the system shard: a member that renews its lease and does not answer a home.
     case suspect(CacheMember)
     /// Keys of the shard, those that have lapsed included until they are removed.
-    case count(CacheDatabase)
+    /// - Parameter isDetailed: Whether the asker wants `figures`, which older nodes do not know.
+    case count(CacheDatabase, isDetailed: Bool = false)
     /// - Parameter cursor: zero begins; below two to the power of `cursorBits`.
     /// - Parameter slot: nil for the slot that has the shard's own number.
     case scan(cursor: UInt64, count: UInt32, in: CacheDatabase = .zero, only: KeyType? = nil, slot: Int? = nil)
@@ -38,7 +39,7 @@ package enum CacheQuery: Sendable, Equatable {
     /// Whether only nodes of feature level 5 understand it.
     package var needsDatabases: Bool {
         switch self {
-        case .count(let database), .scan(_, _, let database, _, _): database != .zero
+        case .count(let database, _), .scan(_, _, let database, _, _): database != .zero
         case .removeAll(let databases): databases != .zero
         case .lease, .suspect, .stored, .leave, .naming, .peek, .consult, .mayTake, .take: false
         }
@@ -62,7 +63,6 @@ package enum CacheInformation: Sendable, Equatable {
     /// The answer to `scan` if another shard has the keys at the cursor.
     indirect case moved(SlotPlace)
     indirect case tally(ShardTally)
-    /// The answer to `count` from rule set 10 on.
     indirect case figures(KeyFigures, ShardTally)
 }
 
@@ -72,8 +72,8 @@ extension CacheQuery: ByteCodable {
         case .lease(let member, .first): writer.put(Byte(1), member)
         case .lease(let member, let choice): writer.put(Byte(15), member, choice)
         case .suspect(let member): writer.put(Byte(2), member)
-        case .count(.zero): writer.u8(3)
-        case .count(let database): writer.put(Byte(8), database)
+        case .count(.zero, isDetailed: false): writer.u8(3)
+        case .count(let database, let isDetailed): writer.put(Byte(isDetailed ? 19 : 8), database)
         case .scan(let cursor, let count, let database, let type, let slot?):
             writer.put(Byte(18), cursor, UInt64(count))
             writer.put(database, type, UInt64(slot))
@@ -127,6 +127,7 @@ extension CacheQuery: ByteCodable {
                 only: reader.read(),
                 slot: reader.count(limit: Int(UInt16.max), "slot")
             )
+        case 19: self = try .count(reader.read(), isDetailed: true)
         case let tag: throw .unknownTag(what: "cache inquiry", value: UInt64(tag))
         }
     }

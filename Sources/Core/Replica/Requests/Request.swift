@@ -76,7 +76,7 @@ package enum Request: Sendable, Equatable {
         case .access(let command) where command.needsDatabases: .databases
         case .access, .accessTable: .principals
         // An older leader would call the upgrade finished, although it is among the nodes that lack it.
-        case .cluster(.finishUpgrade): .pieces
+        case .cluster(.finishUpgrade), .cache(.count(_, isDetailed: true)): .pieces
         case .cache(let query) where query.needsDatabases: .databases
         case .cluster: .growth
         case .commit(.share), .commit(.confirm): .sharedHolds

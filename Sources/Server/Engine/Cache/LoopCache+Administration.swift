@@ -118,7 +118,8 @@ extension LoopCache {
     func count(in database: CacheDatabase, completion: @escaping (Result<KeyFigures, CacheFailure>) -> Void) {
         guard database == .zero || hasDatabases else { return completion(.failure(.noDatabases)) }
         var figures = KeyFigures()
-        sum(of: .count(database), over: loop.map.shardIDs, noting: { figures.add($0) }) { result in
+        let query = CacheQuery.count(database, isDetailed: hasPieces)
+        sum(of: query, over: loop.map.shardIDs, noting: { figures.add($0) }) { result in
             guard case .success(let tally) = result else { return completion(result.map { _ in figures }) }
             figures.count = tally.count
             completion(.success(figures))

@@ -80,7 +80,7 @@ extension LoopCache {
 
     var maxTransactionKeys: Int { hasPieces ? coordinator.configuration.maxKeys : EntrySize.largest.keys }
 
-    private var hasPieces: Bool { has(.pieces, from: ClusterMap.pieceLevel) }
+    var hasPieces: Bool { has(.pieces, from: ClusterMap.pieceLevel) }
 
     func isLogged(_ key: CacheKey) -> Bool { cache.durability(nil, of: key).isLogged }
 

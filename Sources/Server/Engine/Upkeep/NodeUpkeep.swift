@@ -56,7 +56,7 @@ package final class NodeUpkeep {
         state.served = context.vitals.served(now: now).sorted()
         let needsProof = links.hasPeer(whoseRedisIs: .unreachable)
         state.redis = loop.backingStore?.access(needsProof: needsProof, now: now) ?? .untried
-        links.lacksLink = health.hindrance?.reluctance == .cutOff
+        links.lacksLink = if case .cutOff = health.hindrance { true } else { false }
         for (peer, pulse) in links.tick(state, now: now) { loop.enqueue(.pulse(pulse), to: peer) }
         askForEchoes(now)
         context.vitals.isLoaded = links.isLoaded(now: now)
