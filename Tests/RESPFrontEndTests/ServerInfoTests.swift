@@ -56,7 +56,9 @@ struct ServerInfoTests {
     func keyspace() async {
         var keys = KeyFigures(count: 3, expiring: 1, meanLife: 1_000)
         keys.add(KeyFigures(count: 5, expiring: 3, meanLife: 2_000))
-        #expect(await info("keyspace", keys: [KeyFigures(), keys]) == "# Keyspace\r\ndb1:keys=8,expires=4,avg_ttl=1750\r\n")
+        #expect(
+            await info("keyspace", keys: [KeyFigures(), keys]) == "# Keyspace\r\ndb1:keys=8,expires=4,avg_ttl=1750\r\n"
+        )
     }
 
     @Test("commands are counted, also those of connections that have ended")

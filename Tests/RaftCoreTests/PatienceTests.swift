@@ -110,6 +110,27 @@ struct PatienceTests {
         #expect(ticksInOffice == 3_400 / 50)
     }
 
+    @Test("After a split vote over a slow link, only the worse candidate lets a term pass", arguments: [0, 1])
+    func splitVote(rivalsEntries: UInt64) {
+        var solo = Solo()
+        func stand() -> Bool {
+            _ = solo.timeout()
+            _ = solo.receive(2, .preVoteReply(VoteReply(term: solo.raft.term.next, granted: true)))
+            _ = solo.persist()
+            return solo.raft.role == .candidate
+        }
+        #expect(stand())
+        solo.advance(900)
+        let last = (index: LogIndex(rivalsEntries), term: Term(rivalsEntries))
+        _ = solo.receive(
+            2,
+            .vote(VoteRequest(term: solo.raft.term, lastIndex: last.index, lastTerm: last.term, transfer: false))
+        )
+        #expect(stand() == (rivalsEntries == 0))
+        solo.advance(3_600)
+        #expect(stand())
+    }
+
     /// Leads, has a goal and both connections, and has just sent a heartbeat at a multiple of 200 ms.
     private func idleLeader(hasGoal: Bool = true, leaseReads: Bool = false) -> Solo {
         var solo = Solo { ($0.leaseReads, $0.preferredLeader) = (leaseReads, NodeID(1)) }

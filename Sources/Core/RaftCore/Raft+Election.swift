@@ -129,9 +129,9 @@ extension Raft {
         else { return }
         preVotes.record(voter.node, granted: reply.granted)
         switch quorum.result(preVotes.answer(of:)) {
-        case .won: campaign(transfer: false, now, &effects)
+        case .won where now >= yieldsUntil: campaign(transfer: false, now, &effects)
         case .lost: becomeFollower(term: term, leader: nil, now, &effects)
-        case .pending: break
+        case .won, .pending: break
         }
     }
 
@@ -189,6 +189,7 @@ extension Raft {
         if configuration.leaseReads, !request.transfer, vote != candidate.ballot, hearsLeader(now) { return }
         let free = vote == nil && leader == nil
         guard free || vote == candidate.ballot, isUpToDate(request, candidate) else {
+            if votes != nil { giveWay(to: candidate, request, now) }
             return reply(.voteReply(VoteReply(term: term, granted: false)), to: candidate, &effects)
         }
         let grant = Envelope(to: candidate, message: .voteReply(VoteReply(term: term, granted: true)))
@@ -209,6 +210,15 @@ extension Raft {
             persistence.markHardStateDirty()
         }
         effects.sendAfterPersist.append(grant)
+    }
+
+    /// Random timeouts do not part two candidates whose messages take longer than those, so the worse one lets the next
+    /// term pass. The rival needs about three times as long for that as its request has taken.
+    private mutating func giveWay(to rival: ReplicaID, _ request: VoteRequest, _ now: Instant) {
+        guard (request.lastTerm, request.lastIndex, configuration.id) > (log.lastTerm, log.lastIndex, rival.node),
+            yieldsUntil <= stoodAt
+        else { return }
+        yieldsUntil = now + min(now.since(stoodAt) * 4, RaftConfiguration.longestAllowance)
     }
 
     // MARK: Leaders

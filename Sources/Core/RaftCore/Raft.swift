@@ -72,6 +72,8 @@ package struct Raft: Sendable {
     var votedAt: Instant?
     /// The moment at which it last asked for votes.
     var stoodAt = Instant.zero
+    /// The moment before which it begins no new term, after a vote that was split with a better candidate.
+    var yieldsUntil = Instant.zero
     var amnesia: Amnesia?
 
     var followers: [Progress] = []
