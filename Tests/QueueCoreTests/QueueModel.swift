@@ -18,6 +18,7 @@ struct QueueModel {
         var due: UInt64 = 0
         var deliveries: UInt32 = 0
         var failures: UInt64 = 0
+        var spared = 0
         var cause = ReturnCause.none
         var consumer: String?
         var isHeld = false
@@ -218,12 +219,14 @@ struct QueueModel {
     }
 
     private func isSuspect(_ message: Message) -> Bool {
-        message.cause == .consumerExpired && message.failures + 1 >= queues[queue(message.queue)].settings.maxAttempts
+        let most = queues[queue(message.queue)].settings.maxAttempts
+        return [.consumerExpired, .leaseExpired].contains(message.cause) && most > 1 && message.failures + 1 >= most
     }
 
     private func mayTake(_ message: Message, _ consumer: String?) -> Bool {
         let flying = messages.filter { consumer != nil && $0.consumer == consumer }
-        return flying.isEmpty || !(flying + [message]).contains(where: isSuspect)
+        if flying.count == 1, isSuspect(flying[0]) { return false }
+        return flying.isEmpty || !isSuspect(message) || stamp >= message.due
     }
 
     private mutating func take(_ wait: Waiting) -> [Got] {
@@ -332,6 +335,8 @@ struct QueueModel {
         let isSpared = isAmongOthers && isSuspect(messages[index])
         let isFailure = [.nacked, .leaseExpired, .consumerExpired].contains(cause) && !isSpared
         if isFailure { messages[index].failures += 1 }
+        if isSpared { messages[index].spared += 1 }
+        messages[index].due = stamp + 10_000 << min(messages[index].spared, 10)
         let most = queues[place].settings.maxAttempts
         if isFailure, most > 0, messages[index].failures >= most { return die(id, .attempts) }
         if let expires = messages[index].expires, expires <= stamp {

@@ -18,6 +18,7 @@ struct ExtraRecord: HeapRecord {
     /// `MessageID.rawValue`; zero is vacant.
     var id: UInt64
     /// In flight: when the lease runs out. Delayed: when it becomes ready. Ready and requeued: its rank.
+    /// Ready after another loss: until when it waits for an idle consumer.
     var due: UInt64 = 0
     /// Zero never.
     var expires: UInt64 = 0

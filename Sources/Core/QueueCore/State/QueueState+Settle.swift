@@ -165,6 +165,7 @@ extension QueueState {
             queues[queue].totals.returned += 1
             totals.returned += 1
         }
+        noteLoss(of: extra, at: context.stamp)
         if cause == .leaseExpired {
             queues[queue].totals.leasesExpired += 1
             totals.leasesExpired += 1

@@ -184,9 +184,11 @@ extension QueueModel {
         guard let consumer = consumer(receive.consumer), hasCredit(consumer) else {
             return wrong(.queueRules, "\(receive.consumer) may have no more")
         }
-        if message.cause == .consumerExpired { consumers[consumer].inherited.append(position) }
+        if [.consumerExpired, .leaseExpired].contains(message.cause) { consumers[consumer].inherited.append(position) }
         if isSuspect(position) { probes.append(.suspectDelivered) }
-        guard isSuspect(position) ? consumers[consumer].inFlight == 0 : !runsSuspect(consumer) else {
+        guard !runsSuspect(consumer),
+            consumers[consumer].inFlight == 0 || !isSuspect(position) || step.stamp >= message.aloneUntil
+        else {
             return wrong(.queueRules, "\(receive.consumer) would run a suspect beside another message")
         }
         messages[position].consumer = consumer

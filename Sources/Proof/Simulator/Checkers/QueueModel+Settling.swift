@@ -118,6 +118,7 @@ extension QueueModel {
     ) {
         leaveConsumer(position)
         messages[position].cause = cause
+        if rules >= .tenth { messages[position].aloneUntil = step.stamp + 10_000 }
         let settings = lanes[messages[position].lane].settings
         switch cause {
         case .consumerExpired where isAmongOthers && isSuspect(position): probes.append(.neighbourSpared)

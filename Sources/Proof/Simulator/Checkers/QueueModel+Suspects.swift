@@ -11,6 +11,14 @@ extension QueueModel {
             && message.failures + 1 >= maxAttempts
     }
 
+    /// A message whose lease ran out may be treated as one too.
+    private func mayBeSuspect(_ position: Int) -> Bool {
+        let message = messages[position]
+        return isSuspect(position)
+            || rules >= .tenth && message.cause == .leaseExpired
+                && lanes[message.lane].settings.maxAttempts <= message.failures + 1
+    }
+
     /// A change of settings can make a suspect of a message that already has company.
     func runsSuspect(_ consumer: Int) -> Bool {
         consumers[consumer].inFlight == 1
@@ -23,7 +31,7 @@ extension QueueModel {
     func mayBeHeldUp(_ receive: Receive, in lane: Int) -> Bool {
         guard let consumer = consumer(receive.consumer), consumers[consumer].inFlight > 0 else { return false }
         return consumers[consumer].inherited.contains { messages[$0].consumer == consumer }
-            || lanes[lane].live.contains { messages[$0].place == .ready && isSuspect($0) }
+            || lanes[lane].live.contains { messages[$0].place == .ready && mayBeSuspect($0) }
     }
 
     func mayAllBeHeldUp(_ requests: ArraySlice<RequestID>, in lane: Int) -> Bool {

@@ -40,6 +40,8 @@ struct QueueModel {
         var deliveries: UInt32 = 0
         var failures: UInt64 = 0
         var cause = ReturnCause.none
+        /// The earliest time at which it may have company if it is a suspect.
+        var aloneUntil: UInt64 = 0
         /// While it is in flight, and after a purge until it is swept.
         var consumer: Int?
         var letter: DeadLetter?
