@@ -20,7 +20,7 @@ struct LockSupervisionTests {
                 switch action {
                 case .signalGroup(let number): signals.append(number)
                 case .finish(let code): status = code
-                case .say, .stopWithChild: break
+                case .say, .stopJob, .stopWithChild: break
                 }
             }
         }

@@ -109,6 +109,7 @@ package final class ChildProcess: Sendable {
         var all = sigset_t()
         sigemptyset(&none)
         sigfillset(&all)
+        if Signals.ignoresHangups { sigdelset(&all, SIGHUP) }
         posix_spawnattr_setsigmask(&attributes, &none)
         // What this process ignores, the child would ignore too.
         posix_spawnattr_setsigdefault(&attributes, &all)

@@ -10,7 +10,14 @@ import Synchronization
 
 /// Signals as values, instead of handlers that may hardly do anything.
 package enum Signals {
-    private static let terminating = [SIGINT, SIGTERM, SIGHUP]
+    /// Whether the program was started as by `nohup`. It has to be read before any handler is set.
+    static let ignoresHangups: Bool = {
+        let handler = signal(SIGHUP, SIG_IGN)
+        signal(SIGHUP, handler)
+        return unsafeBitCast(handler, to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
+    }()
+
+    private static let terminating = [SIGINT, SIGTERM] + (ignoresHangups ? [] : [SIGHUP])
     /// The other signals that mean something to a command which this program runs.
     package static let passedOn = [SIGQUIT, SIGALRM] + notices
     /// Those of them that ask nobody to end.

@@ -14,7 +14,8 @@ struct LockCommand: AsyncParsableCommand {
             standard input and output. SYNCLINE_TOKEN is the fencing token, a number that rises with each grant. Send \
             it with your writes, so that their receiver can refuse those of an earlier holder. The command runs in its \
             own process group, to which SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGALRM, SIGUSR1, SIGUSR2 and SIGWINCH are \
-            forwarded.
+            forwarded. Under nohup, both ignore SIGHUP. Ctrl-Z stops both, and a command that stays stopped until \
+            the lock is lost is killed.
 
             The lock is renewed while the command runs. If the cluster cannot be reached for half of --ttl, the \
             process group gets SIGTERM. If the outage continues, it gets SIGKILL before the cluster can grant the lock \

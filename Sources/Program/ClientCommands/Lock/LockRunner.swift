@@ -22,6 +22,7 @@ struct LockRunner {
         environment["SYNCLINE_LOCK"] = grant.name
         environment["SYNCLINE_TOKEN"] = "\(grant.token)"
         environment["SYNCLINE_SESSION"] = session.id
+        let stops = Signals.stream([SIGTSTP])
         let child: ChildProcess
         do {
             child = try ChildProcess(ChildProcess.Launch(arguments: command, environment: environment, logPath: nil))
@@ -31,15 +32,16 @@ struct LockRunner {
         let terminal = Terminal(child: child)
         terminal.handOver()
         defer { terminal.takeBack() }
-        return await supervise(child, terminal)
+        return await supervise(child, terminal, stops: stops)
     }
 
-    private func supervise(_ child: ChildProcess, _ terminal: Terminal) async -> Int32 {
+    private func supervise(_ child: ChildProcess, _ terminal: Terminal, stops: AsyncStream<Int32>) async -> Int32 {
         let (events, sink) = AsyncStream.makeStream(of: LockSupervision.Event.self)
         let sources = [
             Task { for await event in child.events { sink.yield(.child(event)) } },
             Task { for await state in session.states { sink.yield(.session(state)) } },
             Task { for await number in signals { sink.yield(.signal(number)) } },
+            Task { for await number in stops { sink.yield(.signal(number)) } },
             Task { await watchDeadline(sink) },
             Task {
                 await session.waitForLoss(of: grant.name, token: grant.token)
@@ -53,7 +55,15 @@ struct LockRunner {
                 switch action {
                 case .signalGroup(let number): child.signalGroup(number)
                 case .say(let text): Console.error(text)
-                case .stopWithChild: terminal.stopWithChild()
+                case .stopJob: terminal.stopJob()
+                case .stopWithChild:
+                    terminal.stopWithChild()
+                    // The command must not run for a moment without its lock.
+                    if ContinuousClock.now < session.deadline {
+                        terminal.resume()
+                    } else {
+                        sink.yield(.session(.lost(.expired)))
+                    }
                 case .finish(let status): return status
                 }
             }
@@ -79,32 +89,37 @@ struct LockRunner {
 /// The terminal's foreground, which belongs to the command while it runs: keys such as Ctrl-C go to it alone.
 struct Terminal {
     let child: ChildProcess
-    private let isForeground: Bool
 
-    init(child: ChildProcess) {
-        self.child = child
-        isForeground = isatty(STDIN_FILENO) == 1 && tcgetpgrp(STDIN_FILENO) == getpgrp()
-        // A process in the background that sets the foreground is stopped by this signal unless it ignores it.
-        if isForeground { Signals.ignore(SIGTTOU) }
-    }
+    func handOver() { if Self.foreground == getpgrp() { resume() } }
 
-    func handOver() {
-        guard isForeground else { return }
-        tcsetpgrp(STDIN_FILENO, child.pid)
-        // It may have tried to read before it was in the foreground, which stops it.
+    /// The child may also have been stopped because it tried to read before it was in the foreground.
+    func resume() {
+        if Self.foreground == getpgrp() { give(to: child.pid) }
         child.signalGroup(SIGCONT)
     }
 
-    func takeBack() {
-        if isForeground { tcsetpgrp(STDIN_FILENO, getpgrp()) }
+    func takeBack() { if Self.foreground == child.pid { give(to: getpgrp()) } }
+
+    /// Ctrl-Z has reached only the child, and the shell waits until all processes of the job have stopped.
+    func stopJob() {
+        guard Self.foreground == child.pid else { return }
+        takeBack()
+        kill(0, SIGTSTP)
     }
 
-    /// Ctrl-Z: the shell shall see a stopped job. Renewals stop with it; after a stop longer than the session lives,
-    /// the lock is lost and the command killed when it goes on.
+    /// Returns when this process goes on. A signal to the whole process could stop it only after this thread has moved on.
     func stopWithChild() {
-        guard isForeground else { return }
+        child.signalGroup(SIGSTOP)
         takeBack()
-        kill(getpid(), SIGSTOP)
-        handOver()
+        raise(SIGSTOP)
+    }
+
+    /// The group in the foreground, or -1 if the input is no terminal.
+    private static var foreground: pid_t { tcgetpgrp(STDIN_FILENO) }
+
+    private func give(to group: pid_t) {
+        // A process in the background that sets the foreground is stopped by this signal unless it ignores it.
+        Signals.ignore(SIGTTOU)
+        tcsetpgrp(STDIN_FILENO, group)
     }
 }

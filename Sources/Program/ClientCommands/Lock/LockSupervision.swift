@@ -28,7 +28,9 @@ struct LockSupervision {
     enum Action: Equatable {
         case signalGroup(Int32)
         case say(String)
-        /// The child was stopped from the terminal: stop with it, and go on with it.
+        /// The child has stopped, perhaps by a key that the rest of the shell's job has not seen.
+        case stopJob
+        /// Stop with the child, and go on with it.
         case stopWithChild
         /// Give the lock back if it is still there, and exit so.
         case finish(Int32)
@@ -37,6 +39,9 @@ struct LockSupervision {
     private var state = SessionState.live
     private var wasTold = false
     private var wasKilled = false
+    /// Renewals stop with this process, so it stops only when it was asked to and the child has stopped.
+    private var isAskedToStop = false
+    private var isChildStopped = false
 
     /// Between KILL and the session's deadline: time for the signal to be delivered to a busy machine's processes.
     static func margin(ttl: Duration) -> Duration { min(max(ttl / 20, .milliseconds(50)), .milliseconds(500)) }
@@ -48,13 +53,24 @@ struct LockSupervision {
             return sessionChanged()
         case .killDue: return state == .live ? [] : kill("the cluster could not be reached in time")
         case .broken: return kill("the lock was broken")
+        case .signal(SIGTSTP):
+            isAskedToStop = true
+            return isChildStopped ? stop() : [.signalGroup(SIGTSTP)]
         case .signal(let number): return [.signalGroup(number)]
-        case .child(.stopped): return [.stopWithChild]
+        case .child(.stopped):
+            isChildStopped = true
+            return isAskedToStop ? stop() : [.stopJob]
         case .child(.exited(let code)):
             return [.finish(endedByLoss(wasSignalled: false) ? ExitStatus.lost.rawValue : code)]
         case .child(.signalled(let number)):
             return [.finish(endedByLoss(wasSignalled: true) ? ExitStatus.lost.rawValue : 128 + number)]
         }
+    }
+
+    private mutating func stop() -> [Action] {
+        isAskedToStop = false
+        isChildStopped = false
+        return [.stopWithChild]
     }
 
     private mutating func sessionChanged() -> [Action] {
