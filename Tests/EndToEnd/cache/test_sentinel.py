@@ -45,6 +45,15 @@ def test_an_operator_checks_the_quorum_and_moves_the_name(cluster):
 
 
 @pytest.mark.needs("ruby", "php")
+def test_a_sentinel_without_a_majority_calls_the_master_down(cluster):
+    survivor = next(node for node in cluster if node is not named(cluster))
+    assert "status=ok" in survivor.resp()("INFO", "sentinel")
+    for node in cluster:
+        if node is not survivor:
+            node.kill()
+    eventually("the master is down", lambda: "status=sdown" in survivor.resp()("INFO", "sentinel"))
+
+
 def test_clients_that_seek_a_replica_get_a_node(cluster):
     master = named(cluster)
     other = next(node for node in cluster if node is not master)
@@ -57,7 +66,11 @@ def test_clients_that_seek_a_replica_get_a_node(cluster):
     # This is the check of ioredis.
     eventually("a new connection is told no role",
                lambda: master.resp()("sentinel", "slaves", "syncline") and "role:" not in master.resp()("info"))
-    same(run("ruby", *READERS["ruby"], other.port).stdout, "v")
+    for node in other, master:
+        same(run("ruby", *READERS["ruby"], node.port).stdout, "v")
+    same(master.resp()("ROLE")[0], "master")
+    master.resp().must("SENTINEL", "REPLICAS", "syncline")
+    master.resp().must("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "syncline")
     same(master.resp()("ROLE")[0], "master")
     assert "role:master" in other.resp()("INFO", "replication")
 
@@ -84,8 +97,12 @@ def test_anybody_may_ask_an_open_sentinel_but_not_for_data():
         stranger, listener, admin = cluster[0].resp(token=None), cluster[0].resp(token=None), cluster[0].resp()
         same(stranger("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "syncline")[1], str(old.port))
         same(stranger("PING"), "PONG")
+        # redis-py tries this first, and gives up after NOAUTH.
+        assert stranger("CLIENT", "MAINT_NOTIFICATIONS", "ON").startswith("ERR")
         for command in "GET k", "SENTINEL FAILOVER syncline", "INFO", "CLIENT LIST", "SUBSCRIBE news", "PSUBSCRIBE n*":
             assert stranger(*command.split()).startswith("NOAUTH"), command
+        answers = [stranger("SUBSCRIBE", f"+{number}") for number in range(65)]
+        assert answers[63][2] == 64 and answers[64].startswith("LIMIT")
         listener.must("PSUBSCRIBE", "*")
         same(admin("PUBLISH", "+secret", "text"), 0)
         eventually("there is a successor", lambda: admin("SENTINEL", "FAILOVER", "syncline") == "OK")

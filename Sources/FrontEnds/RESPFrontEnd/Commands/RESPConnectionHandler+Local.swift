@@ -210,7 +210,9 @@ extension RESPConnectionHandler {
         tally.flush(into: services.figures)
         let wanted = (1..<command.count).map { command.text($0).lowercased() }
         // Only the word itself asks for this section, since the node is no Sentinel to other tools.
-        if wanted == ["sentinel"] { return context?.eventLoop.makeSucceededFuture(sentinelView?.info ?? "") }
+        if wanted == ["sentinel"] {
+            return context?.eventLoop.makeSucceededFuture(sentinelView?.info(isStranded: failover.isStranded) ?? "")
+        }
         let sections = ServerInfo.sections(wanted, for: caller.login)
         let facts = ServerInfo.Facts(
             services: services,

@@ -30,14 +30,20 @@ extension RESPConnectionHandler {
         switch id {
         case .sentinel, .ping, .subscribe, .psubscribe, .unsubscribe, .punsubscribe: return true
         case .info: return command.count == 2 && word == "SENTINEL"
-        case .client: return word == "SETNAME" || word == "SETINFO"
+        // redis-py probes with the last one, and goes on only if it is told that there is no such subcommand.
+        case .client: return ["SETNAME", "SETINFO", "MAINT_NOTIFICATIONS"].contains(word)
         default: return false
         }
     }
 
     func role() {
         guard !failover.isStranded else { return closeUnanswered() }
-        if mayExpectReplica, let view = sentinelView, !view.isMaster { return view.describeReplicaRole(into: &writer) }
+        // Clients of the master check the named node too, so that plays the replica only once for each offer.
+        if mayExpectReplica, let view = sentinelView, let entry,
+            !view.isMaster || services.replicaSeekers.closeOffer(to: entry)
+        {
+            return view.describeReplicaRole(into: &writer)
+        }
         writer.array(3)
         writer.bulk("master")
         writer.integer(0)
@@ -54,7 +60,9 @@ extension RESPConnectionHandler {
                 ? writer.nullArray() : writeError("ERR No such master with that name")
         }
         switch word {
-        case "GET-MASTER-ADDR-BY-NAME": view.describeAddress(into: &writer)
+        case "GET-MASTER-ADDR-BY-NAME":
+            if let entry { services.replicaSeekers.closeOffer(to: entry) }
+            view.describeAddress(into: &writer)
         case "MASTER": view.describeMaster(into: &writer)
         case "MASTERS":
             writer.array(1)
@@ -69,7 +77,7 @@ extension RESPConnectionHandler {
     }
 
     private func offerReplica(_ view: SentinelView, to command: RESPCommand) {
-        // Predis, which alone spells it so, asks unbidden, and would fail if the named node were offered.
+        // Predis, which spells it so, asks unbidden, and would fail if the named node were offered.
         guard command.text(0) != "SENTINEL" || command.text(1) != "slaves" else { return writer.array(0) }
         if let entry { services.replicaSeekers.noteOffer(to: entry, at: caller.now) }
         view.describeReplicas(into: &writer)

@@ -28,8 +28,10 @@ struct SentinelView {
     var isMaster: Bool { own?.address == master }
 
     /// The section of `INFO`.
-    var info: String {
-        let state = "name=\(name),status=ok,address=\(master.host):\(master.port)"
+    func info(isStranded: Bool) -> String {
+        let isDown =
+            isStranded || sentinels.contains { $0.address == master && !$0.member.isSelf && !$0.member.isConnected }
+        let state = "name=\(name),status=\(isDown ? "sdown" : "ok"),address=\(master.host):\(master.port)"
         let lines = [
             "# Sentinel", "sentinel_masters:1", "sentinel_tilt:0", "sentinel_running_scripts:0",
             "sentinel_scripts_queue_length:0", "sentinel_simulate_failure_flags:0",
