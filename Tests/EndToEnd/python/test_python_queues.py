@@ -6,6 +6,7 @@ import contextlib
 import pickle
 import threading
 import time
+from concurrent.futures import Future
 from datetime import datetime, timedelta, timezone
 
 import pytest
@@ -135,6 +136,23 @@ def test_a_handler_that_is_cancelled_or_exits_costs_an_attempt(client, name):
     reaches(client, name, dead=1, nacked_total=2)
 
 
+def test_a_handler_that_fails_gives_up_the_lock_that_it_acquired(cluster, name):
+    def handle(message):
+        if message.text == "bad":
+            client.lock(name, ttl=2).acquire()
+            raise Reject("It fails before the release.")
+
+    def is_free():
+        # Messages keep the handler's thread alive.
+        client.queue(name).publish("other")
+        return not client.lock(name).locked()
+
+    with syncline.Client(cluster[0].endpoint) as client, client.queue(name).work(handle):
+        client.queue(name).publish("bad")
+        reaches(client, name, dead=1)
+        eventually("the lock is free", is_free)
+
+
 def test_work_that_has_not_run_is_not_acknowledged(cluster, name):
     def generator(_):
         yield
@@ -162,7 +180,12 @@ def test_work_that_has_not_run_is_not_acknowledged(cluster, name):
             with pytest.raises(TypeError):
                 await tasks.lead(name, "me", awaited)
 
-    hidden = generator, stream, contextlib.contextmanager(generator), contextlib.asynccontextmanager(stream)
+    def future(_):
+        promise = Future()
+        threading.Thread(target=promise.set_exception, args=[ValueError()]).start()
+        return promise
+
+    hidden = generator, stream, future, contextlib.contextmanager(generator), contextlib.asynccontextmanager(stream)
     with syncline.Client(cluster[0].endpoint) as threads:
         asyncio.run(main())
 

@@ -201,6 +201,11 @@ class BaseLock(BaseBlock[T]):
         return entry
 
 
+def end_actor() -> None:
+    """Gives up the locks that this thread has acquired and not released, before it turns to other work."""
+    vars(THREAD).pop("identity", None)
+
+
 def refuse_generators(function: Callable[..., object]) -> None:
     if not callable(function):
         raise TypeError("Only a function can be decorated.")

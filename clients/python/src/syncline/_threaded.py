@@ -4,10 +4,11 @@
 import functools
 import inspect
 from collections.abc import Callable
+from concurrent.futures import Future
 from typing import Any, cast
 
 from ._base import BaseClient, BaseSession, Locks
-from ._blocks import BaseBlock, BaseGrant, BaseLock, Entry, Terms, finished, per_statement, refuse_generators
+from ._blocks import BaseBlock, BaseGrant, BaseLock, Entry, Terms, end_actor, finished, per_statement, refuse_generators
 from ._core.arguments import Span
 from ._core.cluster import TTL
 from ._core.errors import LockLost, NotAcquired
@@ -128,12 +129,16 @@ class Queue(BaseQueue):
 
         A return acknowledges, `Reject` rejects, and any other exception nacks with `retry_delay`, which doubles with
         each attempt. So does a handler that runs for longer than `time_limit`, whose thread cannot be stopped. If the
-        process dies, its messages return after `ttl`.
+        process dies, its messages return after `ttl`. A future that the handler returns is waited for.
         """
         def handle(call: Call) -> None:
             with call:
-                if inspect.isawaitable(finished(handler(call.message), UNRUN)):
-                    raise TypeError(UNRUN)
+                try:
+                    result = handler(call.message)
+                    if inspect.isawaitable(finished(result.result() if isinstance(result, Future) else result, UNRUN)):
+                        raise TypeError(UNRUN)
+                finally:
+                    end_actor()
             call.ended.set()
 
         if not is_handler(handler) or inspect.iscoroutinefunction(handler):

@@ -7,6 +7,7 @@ import inspect
 import sys
 import weakref
 from collections.abc import Awaitable, Callable
+from concurrent.futures import Future
 from typing import Any
 
 from ._base import BaseClient, BaseSession, Locks
@@ -179,7 +180,11 @@ class Queue(BaseQueue):
         async def handle(call: Call) -> None:
             with call:
                 result = handler(call.message)
-                finished(await result if inspect.isawaitable(result) else result, UNRUN)
+                if inspect.isawaitable(result):
+                    result = await result
+                while isinstance(result, asyncio.Future | Future):
+                    result = await asyncio.wrap_future(result)
+                finished(result, UNRUN)
 
         def begin(call: Call) -> None:
             # In a task of its own, the handler's cancellation differs from the worker's.
