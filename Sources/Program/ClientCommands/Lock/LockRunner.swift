@@ -107,7 +107,7 @@ struct Terminal {
         kill(0, SIGTSTP)
     }
 
-    /// Returns when this process goes on. A signal to the whole process could stop it only after this thread has moved on.
+    /// Returns when this process goes on. A signal to the whole process might stop this thread too late.
     func stopWithChild() {
         child.signalGroup(SIGSTOP)
         takeBack()
