@@ -94,7 +94,10 @@ struct RouterTests {
         #expect(effects.send.map(\.to) == [second, third])
         let busy = RoutedReply.answer(.busy(reason: "full"))
         router.receive(busy, shard: .system, id: id, from: third, now: start, into: &effects)
-        #expect(effects.completed.isEmpty, "it is asked again")
+        router.tick(now: start + .milliseconds(19), into: &effects)
+        #expect(effects.completed.isEmpty && effects.send.count == 2, "the leader is given time to make room")
+        router.tick(now: start + .milliseconds(20), into: &effects)
+        #expect(effects.send.map(\.to) == [second, third, third], "it is asked again")
         router.tick(now: start + .milliseconds(6_000), into: &effects)
         #expect(effects.completed.map(\.response) == [.unavailable(.unknown, reason: "full")])
 

@@ -213,11 +213,10 @@ package struct Router: Sendable {
             // An earlier leader may have taken it into the log: only that this one did not is known.
             pending.openSends = pending.openSends.refused(by: from)
             pending.lastReason = reason
-            if pending.target == from {
-                park(index, id.number, pending, now)
-            } else {
-                shards[index].pending[id.number] = pending
-            }
+            // To ask again at once would keep a leader on the same loop from ever making room.
+            if pending.target == from { pending.resendAt = min(pending.resendAt, now + configuration.retryInterval) }
+            shards[index].nextCheck = min(shards[index].nextCheck, pending.resendAt)
+            shards[index].pending[id.number] = pending
         case .answer(let response):
             if shards[index].leader != from { shards[index].leader = from }
             finish(index, id.number, pending, response, now, &effects)
