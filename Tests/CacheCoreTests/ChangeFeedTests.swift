@@ -20,12 +20,12 @@ struct ChangeFeedTests {
             now = now + .milliseconds(1)
             subscriber.tick(now, every: .milliseconds(1), &node)
             for case .subscribe(let wanted) in node.send { feeds.renew(wanted, from: LoneHome.member, into: &home) }
-            feeds.tell(keys, into: &home)
+            feeds.tell(keys.map { ChangedKey($0) }, into: &home)
             for case (_, .changes(let report)) in home.send {
                 #expect(report.keys.count <= ChangeReport.maxKeys)
                 for _ in 0..<copies { subscriber.receive(report, &node) }
             }
-            return (node.changed, node.hasMissedChanges)
+            return (node.changed.map(\.key), node.hasMissedChanges || node.hasFirstReport)
         }
     }
 

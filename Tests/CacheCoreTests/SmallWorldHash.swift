@@ -203,7 +203,7 @@ extension WorldHash {
         }
         add(lineOperation.data)
         add(lineOperation.giver)
-        add(lineOperation.hasUntoldChange)
+        add(lineOperation.untoldChanges != nil)
     }
 
     mutating func add(_ work: HomeWork) {

@@ -394,7 +394,7 @@ extension SmallWorld {
             if let current = replica.state.current(Self.key), current.expiresAt != 0 {
                 machine.noteExpiry(Self.key, current.expiresAt, context)
             }
-            machine.noteChanges(changed, into: &effects)
+            machine.noteChanges(changed.map { ChangedKey($0) }, into: &effects)
             machine.applied(UInt64(index), response, context, into: &effects)
         }
     }

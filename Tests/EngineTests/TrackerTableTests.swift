@@ -86,7 +86,7 @@ struct TrackerTableTests {
         #expect(Self.told(notices, second) == nil, "it has nothing")
         #expect(Self.told(table.take(.unknownChanges), watcher) == [])
         #expect(table.take(.key(CacheKey("a"))).isEmpty, "a line that leaves is no change")
-        #expect(table.take(.change(CacheKey("a"))).map(\.tracker).contains { $0 === watcher })
+        #expect(table.take(.change(ChangedKey(CacheKey("a")))).map(\.tracker).contains { $0 === watcher })
     }
 
     @Test("who has gone is told nothing")

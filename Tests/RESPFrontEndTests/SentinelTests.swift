@@ -119,8 +119,8 @@ struct SentinelTests {
 
     @Test func aMissingFeatureFailsLoudlyAndATypingMistakeAsInRedis() throws {
         let talk = try CacheTalk(world)
-        #expect(try talk.say("PFADD a b").hasPrefix("-UNSUPPORTED unknown command 'PFADD'"))
-        #expect(try talk.say("EVAL redis.call('pfadd') 0").hasPrefix("-UNSUPPORTED Unknown Redis command"))
+        #expect(try talk.say("SORT a").hasPrefix("-UNSUPPORTED unknown command 'SORT'"))
+        #expect(try talk.say("EVAL redis.call('sort') 0").hasPrefix("-UNSUPPORTED Unknown Redis command"))
         #expect(try talk.say("GTE a").hasPrefix("-ERR unknown command"))
         #expect(try talk.say("EVAL redis.call('gte') 0").hasPrefix("-ERR Unknown Redis command"))
     }

@@ -46,7 +46,7 @@ struct TransactionTests {
             let wanted = opening(1) + "-\(code) Command not allowed inside a transaction/" + aborted
             #expect(try talk.say("MULTI|SET b 1|\(command)|EXEC") == wanted, "\(command)")
         }
-        for command in ["PFADD l x", "WATCH a"] {
+        for command in ["SORT l", "WATCH a"] {
             #expect(try talk.say("MULTI|SET b 1|\(command)|EXEC").hasSuffix(aborted))
         }
         #expect(talk.cache.calls == [] && talk.world.port.submitted.isEmpty)

@@ -70,6 +70,7 @@ struct CollectionTests {
     func released() throws {
         var maker = CommandMaker(seed: 3, onlyReleased: true)
         var keys = Keyspace()
+        keys.isUpgraded = false
         keys.encodings = []
         for _ in 0..<1_500 { keys.run(maker.next()) }
         let all = try #require(keys.encodings)
@@ -79,6 +80,32 @@ struct CollectionTests {
             try #require([CollectionEdit](encoded: all[first + 2]).encoded == all[first + 2])
         }
         #expect(all.reduce(0) { StableHash.combine($0, StableHash.fnv1a($1)) } == 15_790_304_308_293_482_429)
+    }
+
+    @Test("later operations, answers and edits come back from their bytes, and so does a stream from its slices")
+    func laterBytes() throws {
+        var maker = CommandMaker(seed: 5)
+        var keys = Keyspace()
+        keys.encodings = []
+        var recorded = 0
+        for _ in 0..<2_000 {
+            keys.run(maker.next())
+            guard let whole = keys.values["x0"], whole.itemCount > whole.count else { continue }
+            var copy = whole.slice(from: 0, maxMembers: 3, maxBytes: 1 << 20)
+            while copy.itemCount < whole.itemCount {
+                let follows = copy.append(whole.slice(from: copy.itemCount, maxMembers: 3, maxBytes: 1 << 20))
+                try #require(follows)
+            }
+            try #require(copy == whole && copy.digest == whole.digest)
+            recorded = max(recorded, whole.itemCount - whole.count)
+        }
+        let all = try #require(keys.encodings)
+        for first in stride(from: 0, to: all.count, by: 3) {
+            try #require(CollectionOperation(encoded: all[first]).encoded == all[first])
+            try #require(CollectionAnswer(encoded: all[first + 1]).encoded == all[first + 1])
+            try #require([CollectionEdit](encoded: all[first + 2]).encoded == all[first + 2])
+        }
+        #expect(recorded > 6)
     }
 
     @Test("the digest tells types, values, a list's order and a stream's last id apart")

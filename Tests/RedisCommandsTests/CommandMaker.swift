@@ -28,9 +28,24 @@ struct CommandMaker {
         XRANGE|XREVRANGE x span span COUNT,count?; XREAD COUNT,count? BLOCK,5? STREAMS x,x,id,id|x,id|x,$
         """.split { $0 == ";" || $0 == "\n" }
 
-    private static let laterForms: [Substring] = [
-        "ZUNION 2 z z|s WEIGHTS,weight,weight? AGGREGATE,SUM|AGGREGATE,MIN|AGGREGATE,MAX? WITHSCORES?"
-    ]
+    private static let laterForms = """
+        ZUNION|ZINTER 2 z z|s WEIGHTS,weight,weight? AGGREGATE,SUM|AGGREGATE,MIN|AGGREGATE,MAX? WITHSCORES?
+        ZDIFF 2 z z|s WITHSCORES?; ZDIFFSTORE z 2 z|s z; ZINTERCARD 2 z z|s LIMIT,count?
+        ZRANGESTORE z z index index REV?; ZRANGESTORE z z bound bound BYSCORE REV? window?
+        XADD x new name,value; XADD x new name,value; XGROUP CREATE x group id|0|0|$ MKSTREAM? ENTRIESREAD,count?
+        XGROUP CREATE x group 0; XGROUP SETID x group id|0|$ ENTRIESREAD,count?
+        XGROUP CREATECONSUMER,x,group,consumer|DELCONSUMER,x,group,consumer|DELCONSUMER,x,group,consumer|DESTROY,x,group
+        XREADGROUP GROUP group consumer COUNT,count? NOACK? BLOCK,5? STREAMS x,x,>,>|x,x,id,>|x,>|x,0|x,id
+        XREADGROUP GROUP group consumer STREAMS x >; XACK x group id+; XPENDING x group
+        XPENDING x group IDLE,idle? span span count consumer?; XAUTOCLAIM x group consumer idle span COUNT,count? JUSTID?
+        XCLAIM x group consumer idle id+ IDLE,5000000? RETRYCOUNT,count? FORCE? JUSTID? LASTID,id?
+        XINFO STREAM,x|GROUPS,x|CONSUMERS,x,group; XINFO STREAM x FULL COUNT,count?
+        XSETID x id ENTRIESADDED,count? MAXDELETEDID,id?
+        GEOADD map NX|XX? CH? place,name+; GEOPOS|GEOHASH map name+; GEODIST map name name unit?
+        GEOSEARCH map FROMMEMBER,name|FROMLONLAT,place BYRADIUS,size|BYBOX,size,size unit found
+        GEORADIUS|GEORADIUS_RO map place size unit found; GEORADIUSBYMEMBER|GEORADIUSBYMEMBER_RO map name size unit found
+        GEOSEARCHSTORE near map FROMLONLAT place BYRADIUS size unit ASC|DESC COUNT,3?; ZRANGE near 0 -1 WITHSCORES
+        """.split { $0 == ";" || $0 == "\n" }
 
     private static let words = [
         "value": "1|-7|2.5|name", "integer": "1|-3|0|40", "count": "0|1|2|3|7|-1", "weight": "1|2|-1|0",
@@ -38,7 +53,8 @@ struct CommandMaker {
         "index": "0|1|2|5|11|-1|-2|-6|-40|9223372036854775807|-9223372036854775807", "pattern": "*|m1*|m[2-5]*",
         "score": "0|1|1|2|-1|1.5|-2.25|1e3|1|2|3|4|inf|-inf", "bound": "score|-inf|+inf|(1|(2|(-inf|(inf|(0",
         "window": "LIMIT,count,count", "lex": "-|-|+|+|[m1|(m1|[m3|(m5|[m|(|[m7", "span": "-|-|+|+|id|id|after",
-        "trim": "MAXLEN,count|MAXLEN,=,20|MINID,id",
+        "trim": "MAXLEN,count|MAXLEN,=,20|MINID,id", "group": "g|g|g|g|f", "consumer": "c|c|ab",
+        "idle": "0|0|1000000", "size": "0|50|300", "unit": "km|MI",
     ]
 
     static let keys = ["h", "s", "z", "l", "x"].flatMap { type in (0..<3).map { "\(type)\($0)" } } + ["flat"]
@@ -95,6 +111,9 @@ struct CommandMaker {
             time += random.below(2)
             return ["\(time)-*"]
         case "id": return ["\(time - random.below(9))" + ["", "-0", "-1"].randomElement(using: &random)!]
+        case "place": return ["12.\(random.below(1_000_000))", "-3.\(random.below(1_000_000))"]
+        case "found":
+            return ["ASC|DESC", "COUNT,3?", "WITHDIST?", "WITHHASH?", "WITHCOORD?"].flatMap { expand($0[...]) }
         case "after": return ["(" + expand("id")[0]]
         default: return [String(form)]
         }

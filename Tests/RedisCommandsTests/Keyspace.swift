@@ -32,6 +32,7 @@ struct Keyspace: CollectionKeys {
     var values: [String: CollectionValue] = [:]
     var limits = CollectionLimits()
     var isRESP3 = true
+    var isUpgraded = true
     var now: UInt64 = 0
     /// The inverses of the last command's edits, or nil if it has replaced a key.
     private(set) var undo: [(key: String, edit: CollectionEdit)]? = []
@@ -65,7 +66,7 @@ struct Keyspace: CollectionKeys {
         var lines = Lines(isRESP3: isRESP3)
         undo = []
         do {
-            let context = FixedContext(now: Int64(now), seed: random.next())
+            let context = FixedContext(now: Int64(now), seed: random.next(), isUpgraded: isUpgraded)
             let parsed = try context.parse(words).command
             let request =
                 switch parsed.request {
@@ -79,12 +80,14 @@ struct Keyspace: CollectionKeys {
             var progress = ProgramProgress()
             var answers: [CollectionAnswer]
             repeat {
-                answers = try request.program.advance(&progress, on: &self, limits: limits)
+                do { answers = try request.program.advance(&progress, on: &self, limits: limits) } catch {
+                    answers = [.refused(error)]
+                }
                 if progress.isUnfinished { pauses += 1 }
             } while progress.isUnfinished
             shape.write(answers, keys: request.keys.map(\.name), into: &lines)
         } catch {
-            lines.error((error as? RedisError ?? RedisError(error as! CollectionRefusal)).line)
+            lines.error((error as! RedisError).line)
         }
         return lines.all
     }

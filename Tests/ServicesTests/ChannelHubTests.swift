@@ -153,7 +153,7 @@ struct ChannelHubTests {
         let hub = isAtSender ? pair.sender : pair.receiver
         let channel = [UInt8](repeating: UInt8(ascii: "a"), count: ChannelLimits.nameBytes)
         for pattern in ["*"] + (0..<5).map({ "*\($0)" + String(repeating: "b", count: 1_000) }) {
-            try hub.add(pair.subscriber, to: Topic(Array(pattern.utf8), isPattern: true))
+            try hub.add(pair.subscriber, to: Topic(Array(pattern.utf8), .pattern))
         }
         for number in UInt8(1)...3 { pair.publish(number, on: channel) }
         for expected in [["1"], ["1", "2"], ["1", "2", "3"]] {

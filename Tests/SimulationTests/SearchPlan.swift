@@ -124,6 +124,7 @@ struct SearchPlan: CustomTestStringConvertible {
         Self("collections-moving", reaches: [.commitDone]),
         Self("blocking-pops", reaches: [.popWaited, .popAbandoned]),
         Self("commands", seeds: 8, reaches: [.everyCommandServed, .doubtResolved, .subscriberClosed]),
+        Self("groups-and-events", reaches: [.groupWaited, .entryClaimed, .eventHeard]),
         Self("commands-in-pieces", seeds: 6, reaches: [.pieceFollowed]),
         Self("pieces", seeds: 8, reaches: [.pieceFollowed, .commitDecided]),
         Self("one-store", seeds: 8, reaches: [.storeEvicted, .storeDrained]),

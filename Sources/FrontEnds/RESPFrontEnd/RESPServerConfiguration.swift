@@ -50,6 +50,8 @@ package struct RESPServerConfiguration: Sendable {
     package var sentinelName = "syncline"
     /// Whether a client that has not logged in may use the node as a Sentinel.
     package var isSentinelOpen = false
+    /// Whether the cluster has reached feature level 7.
+    package var isUpgraded: @Sendable () -> Bool = { true }
     package var slowLog = SlowLog.disabled
     /// Connections above `maximumClients` that may be open for a moment, to be told why they are refused.
     package static let surplus = 32

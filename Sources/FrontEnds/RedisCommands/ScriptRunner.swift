@@ -30,6 +30,8 @@ final class ScriptRunner: ScriptRun {
     /// The script waits for the answer to this command.
     private var pending: ParsedCommand?
     private var isPendingLook = false
+    /// The receivers at all nodes of the channels on which the script has published and has used the answer.
+    private var receivers: [Topic: CacheResult] = [:]
     /// The time, which is fixed at the first look at it.
     private var time: (seconds: Int, microseconds: Int)?
     /// The database, or nil if the script's last SELECT was refused, which `pcall` may have hidden.
@@ -113,14 +115,18 @@ final class ScriptRunner: ScriptRun {
     /// Returns what the command waits for, if anything.
     private func perform(_ command: ParsedCommand, on overlay: inout TransactionOverlay) -> ScriptProgress? {
         if command.request.isAboutCluster { return .asks(command.request) }
+        if case .publish(let message) = command.request, machine.usesAnswer, receivers[message.topic] == nil {
+            return .asks(.subscriptions(.receivers(message.topic)))
+        }
         let missing = overlay.missing(for: command.request)
         guard missing.isEmpty else { return .needs(missing) }
         if let question = overlay.consultation(for: command.request) { return .consults(question) }
         // The result only shares the overlay's values, so it is weighed before anything is copied or hashed.
         let result = overlay.perform(command.request, isUse: !isPendingLook)
         guard !overlay.isWithinRequest else { return .worked(0) }
-        if case .announced(let channel) = result { overlay.count(bytes: host.channels?.steps(toMatch: channel) ?? 0) }
-        if case .members = command.shape, Self.members(in: result) > Self.maxMembers {
+        if case .announced(let topic) = result {
+            answer(receivers[topic] ?? .count(0), shape: command.shape)
+        } else if case .members = command.shape, Self.members(in: result) > Self.maxMembers {
             let text = "a command of a script may return \(Self.maxMembers) members, so scan them instead"
             answer(.failed(Problem(.limit, text)), shape: command.shape)
         } else if case .reads = result, result.weight > CacheService.readBytes {
@@ -135,7 +141,12 @@ final class ScriptRunner: ScriptRun {
         if case .collected(let answers, _) = result { answers.reduce(0) { $0 + $1.memberCount } } else { 0 }
     }
 
-    func answer(_ result: CacheResult) { answer(result, shape: pending?.shape ?? .plain) }
+    func answer(_ result: CacheResult) {
+        guard case .publish(let message) = pending?.request else {
+            return answer(result, shape: pending?.shape ?? .plain)
+        }
+        receivers[message.topic] = result
+    }
 
     private func answer(_ result: CacheResult, shape: ReplyShape) {
         pending = nil

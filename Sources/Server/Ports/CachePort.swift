@@ -87,6 +87,9 @@ package protocol CachePort: AnyObject {
     /// Why the cluster can have no collections, if it cannot.
     var lackOfCollections: CacheFailure? { get }
 
+    /// Returns why the feature cannot be used if the cluster has not reached feature level 7.
+    func lackOfUpgrade(for feature: String) -> CacheFailure?
+
     /// Whether a replica usually has the key's latest value.
     func suitsPeek(_ key: CacheKey) -> Bool
 
@@ -179,6 +182,15 @@ package protocol CacheTracker: AnyObject {
     func invalidate(_ key: CacheKey)
     /// The node lost its lease or a shard's home moved: everything must go.
     func invalidateAll()
+    /// A key under one of its prefixes has changed.
+    func note(_ change: ChangedKey)
+    /// A home has begun to report such changes.
+    func noteFirstReport()
+}
+
+extension CacheTracker {
+    package func note(_ change: ChangedKey) { invalidate(change.key) }
+    package func noteFirstReport() { invalidateAll() }
 }
 
 /// What differs between two hits if the key has changed between them.

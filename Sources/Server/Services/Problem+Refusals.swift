@@ -119,6 +119,9 @@ extension Problem {
                 "the key holds a collection, which only Redis' commands can read; nothing was done",
                 inRedis: "Operation against a key holding the wrong kind of value"
             )
+        case .notHyperLogLog: self.init(.wrongType, "Key is not a valid HyperLogLog string value.")
+        case .damagedHyperLogLog:
+            self = Problem(.wrongType, "Corrupted HLL object detected").beginning(with: "INVALIDOBJ")
         case .answerTooLong: self = .busy("the answer did not fit beside those of other clients")
         case .operationTooLong:
             self.init(

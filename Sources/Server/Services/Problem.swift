@@ -30,8 +30,8 @@ package struct Problem: Error, Equatable, Sendable, CustomStringConvertible {
     package var retryAfterSeconds: Int?
     /// The connection's framing or the rest of the body cannot be trusted.
     package var closesConnection = false
-    /// RESP begins the line with `LIMIT` whatever the kind is, because Redis has no such limit.
-    private var isOwnLimit = false
+    /// What RESP begins the line with whatever the kind is, such as `LIMIT` for a limit that Redis does not have.
+    private var ownWord: String?
     /// RESP says this instead of the detail, where Redis clients recognise an error by Redis' own words.
     private let redisDetail: String?
 
@@ -55,12 +55,14 @@ package struct Problem: Error, Equatable, Sendable, CustomStringConvertible {
         case .unauthenticated: "NOAUTH"
         case .wrongToken: "WRONGPASS"
         case .forbidden: "NOPERM"
-        default: isOwnLimit ? "LIMIT" : status == 400 ? "ERR" : code.respWord
+        default: ownWord ?? (status == 400 ? "ERR" : code.respWord)
         }
     }
-    var asOwnLimit: Problem {
+    var asOwnLimit: Problem { beginning(with: "LIMIT") }
+
+    func beginning(with word: String) -> Problem {
         var problem = self
-        problem.isOwnLimit = true
+        problem.ownWord = word
         return problem
     }
     package var line: String { firstWord + " " + (redisDetail ?? detail) }

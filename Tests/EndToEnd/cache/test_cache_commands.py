@@ -154,7 +154,7 @@ def test_memory_and_object_describe_a_key(client):
          [1, 1052, 1052, None])
 
 
-@pytest.mark.parametrize("command, kind", [("PFADD k v", "HyperLogLogs"), ("xack k g 1", "consumer groups")])
+@pytest.mark.parametrize("command, kind", [("FCALL f 0", "functions"), ("sort k", "SORT")])
 def test_a_command_of_a_missing_data_type_says_so(client, command, kind):
     [answer] = ask(client, command)
     refused(answer, "UNSUPPORTED unknown command", f"has no {kind}")

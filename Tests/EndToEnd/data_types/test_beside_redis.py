@@ -25,13 +25,17 @@ BRPOPLPUSH l l 0.001; LMPOP 2 l l LEFT; XADD x 2-* name name; XLEN x; XRANGE x -
 XREAD COUNT 2 STREAMS x x 0 1-5; TYPE|EXISTS|PERSIST|GET|STRLEN|GETDEL k; MGET k k; EXPIRE k 1000 NX; SETNX k 1
 DEL|INCR k; SET b name; COPY l|s|h spare REPLACE; RENAME|RENAMENX spare k; BITFIELD_RO b GET width count
 BITFIELD b OVERFLOW WRAP|SAT|FAIL INCRBY width count amount SET width #1 amount GET width 3
-GETBIT b|h count; ZUNION 2 z s WITHSCORES
+GETBIT b|h count; ZUNION|ZINTER|ZDIFF 2 z s WITHSCORES; ZRANGESTORE z z index index; SETBIT b amount 1; BITCOUNT b
+BITOP OR|XOR b b b; PFADD p name name; PFCOUNT|PFMERGE p p; XGROUP CREATE x g 0; XGROUP CREATE|SETID x g 1-250
+XREADGROUP GROUP g name COUNT 2 STREAMS x >|>|0; XREADGROUP GROUP g c COUNT 1 STREAMS x x > >; XACK x g 1-1|1-251 1-2
+XPENDING x g; XINFO GROUPS x; XAUTOCLAIM x g name 0 0 COUNT 2; XCLAIM x g name 0 1-1 1-252 FORCE
+GEOADD map count count name; GEOSEARCH map FROMLONLAT 2 1.3 BYRADIUS 300 km
 """.strip().replace("\n", ";").split(";")]
 WORDS = {"count": range(5), "index": [0, 1, 7, -1, -3, 250], "name": [f"m{number}" for number in range(0, 400, 21)],
          "width": ["u1", "i5", "u8", "i16", "u31"], "amount": [1, -1, 100, -100, 70_000],
-         **{kind: [f"{kind}{number}" for number in range(3)] for kind in "hszlxb"}}
+         **{kind: [f"{kind}{number}" for number in range(3)] for kind in "hszlxbp"}}
 WORDS["k"] = [key for kind in "hszlxb" for key in WORDS[kind]]
-UNORDERED = {"HKEYS", "SMEMBERS", "SUNION", "SINTER", "SDIFF"}
+UNORDERED = {"HKEYS", "SMEMBERS", "SUNION", "SINTER", "SDIFF", "GEOSEARCH"}
 
 
 def command(chance):

@@ -10,8 +10,9 @@ from support.cache import refused
 # Redis describes these by their subcommands, of which each has an example here.
 CONTAINERS = {"client": "id", "cluster": "info", "command": "count", "config": "get save", "latency": "latest",
               "memory": "usage a", "object": "encoding a", "pubsub": "numpat", "script": "kill", "sentinel": "masters",
-              "slowlog": "len"}
-NOT_IN_MULTI = {"auth", "flushall", "flushdb", "hello", "psubscribe", "punsubscribe", "subscribe", "unsubscribe"}
+              "slowlog": "len", "xgroup": "destroy a g", "xinfo": "stream a"}
+NOT_IN_MULTI = {"auth", "flushall", "flushdb", "hello", "psubscribe", "punsubscribe", "subscribe", "unsubscribe",
+                "ssubscribe", "sunsubscribe"}
 NOT_IN_SCRIPTS = {"cluster", "command", "flushall", "flushdb", "slowlog"}
 # A Redis without cluster mode answers ERR to these too.
 OF_CLUSTER_MODE = {"asking", "readonly", "readwrite"}
@@ -45,7 +46,8 @@ def test_each_command_has_the_arity_flags_and_keys_of_redis(node, real):
     shared = (ours.keys() & theirs.keys()) - CONTAINERS.keys()
     assert {name: facts(ours[name]) for name in shared} == {name: facts(theirs[name]) for name in shared}
     for line in ("ZUNIONSTORE to 2 a b WEIGHTS 1 2", "BLMPOP 0 2 a b LEFT", "SINTERCARD 1 a", "EVAL x 1 a b",
-                 "EVAL x 0 a", "XREAD COUNT 1 STREAMS a b 0 0", "LMPOP 9 a LEFT", "MSET a 1 b 2", "ECHO a"):
+                 "EVAL x 0 a", "XREAD COUNT 1 STREAMS a b 0 0", "LMPOP 9 a LEFT", "MSET a 1 b 2", "ECHO a",
+                 "XREADGROUP GROUP streams c STREAMS a >", "GEORADIUS a 1 2 3 m STORE b", "BITOP OR a b c"):
         same(node.resp()("COMMAND", "GETKEYS", *line.split()), real("COMMAND", "GETKEYS", *line.split()))
 
 
@@ -59,6 +61,12 @@ def test_whatever_only_redis_has_is_unsupported(node, real):
             assert not str(node.resp()(*subcommand[0].split("|"))).startswith("ERR unknown"), subcommand[0]
     for probe in "WAITAOF 0 0 0", "CONFIG SET save 0":
         refused(node.resp()(*probe.split()), "ERR")
+
+
+def test_the_manual_names_what_only_redis_has(node, real):
+    page = (ROOT / "docs/REDIS.md").read_text()
+    listed = set(re.findall(r"`([A-Z_-]+)`", page[page.index("| Missing"):page.index("Sidekiq, Celery")]))
+    assert {name.lower() for name in listed} == table(real).keys() - table(node.resp()).keys() - OF_CLUSTER_MODE
 
 
 def test_multi_and_scripts_take_what_they_take_in_redis(node, real):

@@ -34,9 +34,9 @@ def test_every_type_and_database_arrives_and_the_import_can_be_repeated(node, re
 
 
 def test_a_check_writes_nothing_and_names_what_an_import_leaves_out(node, real):
-    ask(real, "SADD fine 1|SORT fine|SETRANGE huge 9000000 x|XGROUP CREATE grouped workers $ MKSTREAM")
+    ask(real, "SADD fine 1|SORT fine|SETRANGE huge 9000000 x|XGROUP CREATE grouped " + "g" * 1_025 + " $ MKSTREAM")
     printed = imported(node, url(real), "--check", status=1)
-    assert all(part in printed for part in ["SORT", "XGROUP", "'huge'", "8 MiB", "'grouped'", "consumer groups"])
+    assert all(part in printed for part in ["SORT", "'huge'", "8 MiB", "'grouped'", "1024 bytes"])
     same(node.resp()("DBSIZE"), 0)
     assert "2 cannot be" in imported(node, url(real), status=1)
     same(node.resp()("KEYS", "*"), ["fine"])
@@ -164,7 +164,7 @@ def test_a_check_names_the_features_that_syncline_lacks(node, real):
     ask(real, "PFADD seen ada|CONFIG SET notify-keyspace-events Ex|CONFIG RESETSTAT|OBJECT IDLETIME seen"
               "|OBJECT ENCODING seen|CLIENT SETNAME app")
     problems = report(node, url(real), "--check", status=1)["problems"]
-    parts = ["HyperLogLog", "OBJECT IDLETIME", "keyspace", "sharded", "functions"]
+    parts = ["OBJECT IDLETIME", "functions"]
     assert all(part in problem for part, problem in zip(parts, problems, strict=True)), problems
 
 
@@ -174,7 +174,7 @@ def test_a_check_says_what_restricted_users_hide_from_it(real):
         begun(node.cluster)
         access = {"SYNCLINE_AUTH_TOKEN": node.create_token("app", "read,write cache:app:*")}
         printed = imported(node, url(real), "--check", env=access)
-        assert all(f"cannot see {part}" in printed for part in ["keyspace", "the users", "the room"]), printed
+        assert all(f"cannot see {part}" in printed for part in ["the users", "the room"]), printed
         imported(node, url(real), env=access)
 
 

@@ -126,6 +126,8 @@ final class CacheModelPort: CachePort {
 
     var lackOfCollections: CacheFailure?
 
+    func lackOfUpgrade(for feature: String) -> CacheFailure? { nil }
+
     func consult(_ question: Consultation, timeout: Interval, completion: @escaping (Finding?) -> Void) {
         completion(nil)
     }

@@ -39,6 +39,7 @@ package struct CacheCollection: Sendable, Equatable {
     package var type: CollectionType { content[0].value.type }
     package var count: Int { content[0].stub?.count ?? content[0].value.count }
     package var bytes: Int { content[0].stub?.bytes ?? content[0].value.bytes }
+    var itemCount: Int { content[0].stub?.count ?? content[0].value.itemCount }
     package var isStub: Bool { content[0].stub != nil }
     package var stub: CacheCollection { CacheCollection(type, count: count, bytes: bytes) }
     /// The form in which it travels to a node's line.

@@ -39,7 +39,7 @@ package struct HomeFinding: Sendable, Equatable {
 
     /// The number of members that the asker has, which are those of the answer or else of the collection itself.
     package var memberCount: Int {
-        if case .members(let members) = answer { members.count } else { collection?.count ?? 0 }
+        if case .members(let members) = answer { members.count } else { collection?.itemCount ?? 0 }
     }
 
     /// Adds the next page.

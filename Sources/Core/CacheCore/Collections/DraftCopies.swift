@@ -47,7 +47,7 @@ package struct DraftCopies: Sendable {
             let most = CollectionLimits.handledMembers
             let slice = collection.value.slice(from: question.skipped, maxMembers: most, maxBytes: Self.pageBytes)
             finding.collection = CacheCollection(slice)
-            finding.hasMore = question.skipped + slice.count < collection.count
+            finding.hasMore = question.skipped + slice.itemCount < collection.itemCount
         } else if case .members(var members) = answer, edits.isEmpty {
             _ = members.takeFirst(question.skipped, maxBytes: .max)
             finding.answer = .members(members.takeFirst(Self.pageMembers, maxBytes: Self.pageBytes))

@@ -20,7 +20,7 @@ extension CacheHome {
         if fetched.value == nil, work.onlyReveals(fetched, stamp: context.stamp) {
             if line.holders.isEmpty {
                 // A client that follows a prefix keeps its copy after its node has dropped the line.
-                feeds.tell([key], into: &effects)
+                feeds.tell([ChangedKey(key)], into: &effects)
             } else if !line.isAbsent {
                 // The work begins again afterwards, because an owner may answer with a value that it has not logged.
                 var release = newLineOperation(work, context.now)

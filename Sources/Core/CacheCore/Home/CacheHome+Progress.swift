@@ -71,7 +71,7 @@ extension CacheHome {
         // Moved out and in again, since a copy of all of it costs more than what is done with it.
         guard line.lineOperation?.targets.isEmpty == true, var lineOperation = line.lineOperation.take() else { return }
         open[lineOperation.gid] = nil
-        if exchange(&lineOperation.hasUntoldChange, with: false) { feeds.tell([key], into: &effects) }
+        if let untold = lineOperation.untoldChanges.take() { feeds.tell(untold, into: &effects) }
         var command: CacheCommand?
         switch lineOperation.log {
         case .filling, .proposed, .grouped, .awaitingRoom:

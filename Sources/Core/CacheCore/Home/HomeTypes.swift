@@ -251,8 +251,8 @@ struct HomeOperation: Sendable {
     /// A write that may turn out to change nothing: its answer tells of the value as a read does, so the line's owner
     /// is asked to share it first. The write begins again after that.
     var isPreparation = false
-    /// Whether subscribers are to hear of a change when the targets have acknowledged.
-    var hasUntoldChange = false
+    /// What subscribers are to hear of when the targets have acknowledged.
+    var untoldChanges: [ChangedKey]?
     /// The number of groups that share the line, of which `work` names the first.
     var readers: Int32 = 0
     /// What the backing store has.

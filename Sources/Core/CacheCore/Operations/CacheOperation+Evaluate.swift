@@ -45,6 +45,7 @@ extension CacheOperation {
         case .append(let suffix): standing.append(suffix)
         case .setRange(let offset, let bytes): standing.setRange(offset, bytes)
         case .bitField(let steps): standing.bitField(steps)
+        case .raise(let marks): standing.raise(marks)
         case .collection where standing.value != nil && standing.collection == nil:
             CacheChange(.collection(.refused(.wrongType), isChange: false))
         case .collection(let operation): operation.change(of: standing.collection, expiresAt: standing.expiresAt)
@@ -222,6 +223,15 @@ private struct Standing {
         return CacheChange(.numbers(numbers), bytes == value ? .none : .store(bytes, expiresAt: expiresAt))
     }
 
+    func raise(_ marks: [HyperLogLog.Mark]) -> CacheChange {
+        do {
+            var counter = try HyperLogLog(value)
+            guard try counter.raise(marks) || value == nil else { return CacheChange(.count(0)) }
+            counter.forgetCount()
+            return CacheChange(.count(1), .store(counter.bytes, expiresAt: expiresAt))
+        } catch { return CacheChange(.refused(error)) }
+    }
+
     private func grown(_ bytes: [UInt8]) -> CacheChange {
         guard bytes.count <= CacheLimits.valueBytes else { return CacheChange(.refused(.tooLong)) }
         return CacheChange(.count(Int64(bytes.count)), .store(bytes, expiresAt: expiresAt))
@@ -238,7 +248,7 @@ private struct Standing {
 }
 
 extension ExpiryChange {
-    fileprivate var setsMoment: Bool {
+    var setsMoment: Bool {
         switch self {
         case .keep, .never: false
         case .after: true

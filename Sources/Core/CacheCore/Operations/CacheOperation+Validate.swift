@@ -22,6 +22,7 @@ extension CacheOperation {
         case .expire, .add: return nil
         case .bitField(let steps):
             return steps.count > BitField.maxSteps || storedBytes > CacheLimits.valueBytes ? .tooLong : nil
+        case .raise(let marks): return marks.count > HyperLogLog.registerCount ? .tooLong : nil
         case .collection, .setCollection: return needsPieces ? .operationTooLong : nil
         case .addDecimal(let addend): return DecimalNumber.isNumber(addend) ? nil : .notFloat
         case .append(let suffix): return Self.isTooLong(suffix) ? .tooLong : nil
@@ -55,6 +56,7 @@ extension CacheOperation {
         case .addDecimal: DecimalNumber.textLimit
         case .append(let suffix): suffix.count
         case .bitField(let steps): BitField.length(for: steps)
+        case .raise(let marks): min(HyperLogLog.denseBytes, HyperLogLog.headerBytes + 2 + 3 * marks.count)
         case .collection(let operation): operation.addsContent && !operation.isMove ? operation.bytes : 0
         case .setCollection(let value, _): value.bytes
         case .setRange(let offset, let bytes):
@@ -70,6 +72,7 @@ extension CacheOperation {
         case .set(let value, _, let condition, _): value.count + condition.comparedBytes
         case .setRange(_, let bytes): bytes.count
         case .bitField(let steps): 24 * steps.count
+        case .raise(let marks): 3 * marks.count
         case .collection(let operation): operation.bytes
         case .remove, .expire, .add, .addDecimal, .append, .setCollection: storedBytes
         }
@@ -91,7 +94,7 @@ extension CacheOperation {
         case .set(_, .after(...0), _, _), .set(_, _, _, wantsOld: true), .collection, .setCollection: return nil
         case .set(_, _, let condition, _): return bytes + condition.comparedBytes
         // Each copies the whole value, however little it adds.
-        case .append, .setRange, .bitField: return max(bytes, argumentBytes, 4 << 10)
+        case .append, .setRange, .bitField, .raise: return max(bytes, argumentBytes, 4 << 10)
         case .remove, .expire, .add, .addDecimal: return bytes
         }
     }

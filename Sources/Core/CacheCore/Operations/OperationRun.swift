@@ -3,6 +3,7 @@
 /// Operations on one key, one after the other, in one entry of the log.
 struct OperationRun {
     private(set) var current: CacheCurrent
+    private(set) var causes: ChangeCauses = []
     private var last = CacheEffect.none
     /// The sum of the changes of a collection, as one element or none.
     private var edited: [CollectionChange] = []
@@ -31,6 +32,7 @@ struct OperationRun {
 
     mutating func carryOut(_ operation: CacheOperation) -> CacheOutcome {
         let change = operation.evaluate(current, now: now)
+        let hadLapsed = current.isExpired(now)
         switch change.effect {
         case .none: return CacheOutcome(change.answer, current.version)
         case .store(let value, let expiresAt):
@@ -42,6 +44,7 @@ struct OperationRun {
             if edited.isEmpty { edited = [edit] } else { edited[0].append(edit) }
         }
         last = current.value == nil ? .remove : change.effect
+        causes.note(operation, leavesKey: current.value != nil, hadLapsed: hadLapsed)
         next.minor += 1
         return CacheOutcome(change.answer, current.version)
     }

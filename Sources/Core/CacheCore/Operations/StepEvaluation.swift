@@ -49,7 +49,7 @@ struct StepEvaluation {
         let effect = run.effect
         growth += run.current.cost(as: step.key) - current.cost(as: step.key)
         outcomes.append(StepOutcome(answers, effect == .none ? current.version : version))
-        changes.append(KeyChange(key: step.key, effect: effect))
+        changes.append(KeyChange(key: step.key, effect: effect, causes: run.causes))
         return nil
     }
 }
@@ -57,6 +57,12 @@ struct StepEvaluation {
 package struct KeyChange: Sendable, Equatable {
     var key: CacheKey
     var effect: CacheEffect
+    /// Only keyspace events need them, so a snapshot leaves them out.
+    var causes: ChangeCauses?
+
+    package static func == (one: KeyChange, other: KeyChange) -> Bool {
+        one.key == other.key && one.effect == other.effect
+    }
 }
 
 extension CacheCurrent {

@@ -9,6 +9,8 @@ package struct PrefixSubscription: Sendable, Equatable {
     /// A number that rises with each change of the prefixes.
     var number: UInt64 = 0
     var prefixes: [[UInt8]] = []
+    /// Whether the reports are to have the causes, which older nodes do not know.
+    var wantsCauses = false
 
     func covers(_ key: CacheKey) -> Bool {
         key.bytes.withUnsafeBytes { stored in prefixes.contains { CacheKey.name(of: stored).starts(with: $0) } }
@@ -37,6 +39,8 @@ package struct ChangeReport: Sendable, Equatable {
     /// The position among this epoch's reports to the node, from 1. A gap shows a lost report.
     var sequence: UInt64
     package var keys: [CacheKey]
+    /// Those of each key, or none.
+    var causes: [ChangeCauses] = []
 }
 
 /// A home's subscribers in one epoch.
@@ -46,9 +50,10 @@ struct ChangeFeeds: Sendable {
         var subscription: PrefixSubscription
         var sequence: UInt64 = 0
 
-        fileprivate mutating func send(_ keys: [CacheKey], _ effects: inout HomeEffects) {
+        fileprivate mutating func send(_ changes: [ChangedKey], _ effects: inout HomeEffects) {
             sequence += 1
-            let report = ChangeReport(subscription: subscription.number, sequence: sequence, keys: keys)
+            var report = ChangeReport(subscription: subscription.number, sequence: sequence, keys: changes.map(\.key))
+            if subscription.wantsCauses { report.causes = changes.map(\.causes) }
             effects.send.append((member, .changes(report)))
         }
     }
@@ -68,9 +73,9 @@ struct ChangeFeeds: Sendable {
         feeds[place].send([], &effects)
     }
 
-    mutating func tell(_ keys: [CacheKey], into effects: inout HomeEffects) {
+    mutating func tell(_ changes: [ChangedKey], into effects: inout HomeEffects) {
         for place in feeds.indices {
-            let wanted = keys.filter(feeds[place].subscription.covers)
+            let wanted = changes.filter { feeds[place].subscription.covers($0.key) }
             for first in stride(from: 0, to: wanted.count, by: ChangeReport.maxKeys) {
                 feeds[place].send(Array(wanted[first...].prefix(ChangeReport.maxKeys)), &effects)
             }
@@ -82,17 +87,19 @@ extension CacheHome {
     package var wantsChanges: Bool { feeds.isWanted }
 
     /// Must precede `applied`. A client that heard of a change too early could fetch the old value again, and keep it.
-    package mutating func noteChanges(_ keys: [CacheKey], into effects: inout HomeEffects) {
-        var settled: [CacheKey] = []
-        for key in keys {
-            let place = directory.find(key)
-            if let place, feeds.covers(key) { dismissWriter(place, &effects) }
+    package mutating func noteChanges(_ changes: [ChangedKey], into effects: inout HomeEffects) {
+        var settled: [ChangedKey] = []
+        for change in changes {
+            let place = directory.find(change.key)
+            if let place, feeds.covers(change.key) { dismissWriter(place, &effects) }
             if let place, directory[place].lineOperation?.targets.isEmpty == false,
                 !leavesOut(.changeToldEarly)
             {
-                directory[place].lineOperation?.hasUntoldChange = true
+                let earlier = directory[place].lineOperation?.untoldChanges ?? []
+                directory[place].lineOperation?.untoldChanges = earlier + [change]
             } else {
-                settled.append(key)
+                if let place { settled += directory[place].lineOperation?.untoldChanges.take() ?? [] }
+                settled.append(change)
             }
         }
         feeds.tell(settled, into: &effects)

@@ -293,7 +293,7 @@ package struct CacheRequestor: ~Copyable {
         }
         statistics.ownedWrites += 1
         effects.departed.append(key)
-        if subscriber.isFed { effects.changed.append(key) }
+        if subscriber.isFed { effects.changed.append(ChangedKey(key)) }
         recentHits.note(key.hash)
         return (change.answer, fields.version)
     }

@@ -21,9 +21,11 @@ package struct ChangeSubscriber: Sendable {
     var isIdle: Bool { wanted.prefixes.isEmpty && isConfirmed }
 
     /// - Parameter prefixes: A result of `PrefixSubscription.covering`.
-    package mutating func want(_ prefixes: [[UInt8]]) {
-        guard prefixes != wanted.prefixes else { return }
-        (wanted, renewAt) = (PrefixSubscription(number: wanted.number + 1, prefixes: prefixes), .zero)
+    package mutating func want(_ prefixes: [[UInt8]], withCauses: Bool = false) {
+        let wantsCauses = withCauses || wanted.wantsCauses
+        guard prefixes != wanted.prefixes || wantsCauses != wanted.wantsCauses else { return }
+        wanted = PrefixSubscription(number: wanted.number + 1, prefixes: prefixes, wantsCauses: wantsCauses)
+        renewAt = .zero
     }
 
     mutating func beginEpoch() {
@@ -39,8 +41,14 @@ package struct ChangeSubscriber: Sendable {
 
     mutating func receive(_ report: ChangeReport, _ effects: inout RequestorEffects) {
         guard report.sequence > sequence else { return }
-        if !isFed || report.sequence > sequence + 1 { effects.hasMissedChanges = true }
+        if !isFed {
+            effects.hasFirstReport = true
+        } else if report.sequence > sequence + 1 {
+            effects.hasMissedChanges = true
+        }
         (confirmed, sequence, unanswered) = (report.subscription, report.sequence, 0)
-        effects.changed += report.keys
+        for (place, key) in report.keys.enumerated() {
+            effects.changed.append(ChangedKey(key, causes: place < report.causes.count ? report.causes[place] : []))
+        }
     }
 }

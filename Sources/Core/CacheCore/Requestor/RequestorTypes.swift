@@ -58,8 +58,10 @@ package struct RequestorEffects: Sendable {
     /// ... nor of any key of the shard.
     package var isCleared = false
     /// The keys whose changes concern those who follow prefixes, and whether some may be missing.
-    package var changed: [CacheKey] = []
+    package var changed: [ChangedKey] = []
     package var hasMissedChanges = false
+    /// Whether the home of this epoch has begun to report. What it did before is not known.
+    package var hasFirstReport = false
     /// Unlogged writes of the mode `local`: to be on this node's disk before their callers are answered.
     package var journal: [JournalledWrite] = []
     /// Up to these versions the log has what this node wrote without it, or (`isStored` false) has somebody's later
@@ -120,6 +122,7 @@ package struct RequestorEffects: Sendable {
         completed.clear()
         departed.clear()
         changed.clear()
+        hasFirstReport = false
         hasMissedChanges = false
         isCleared = false
         journal.clear()

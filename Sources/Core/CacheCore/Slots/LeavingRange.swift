@@ -48,7 +48,8 @@ package struct LeavingRange: Sendable {
         }
         let slice = whole.slice(from: member, maxMembers: size.members, maxBytes: size.bytes)
         data.collection = CacheCollection(slice)
-        return (MovedKey(key: entry.key, data: data), member + slice.count < whole.count ? member + slice.count : nil)
+        let next = member + slice.itemCount
+        return (MovedKey(key: entry.key, data: data), next < whole.itemCount ? next : nil)
     }
 }
 
@@ -58,7 +59,7 @@ extension CacheEntry {
     }
 
     fileprivate func needsPieces(of size: EntrySize) -> Bool {
-        collection.map { $0.count > 0 && ($0.count > size.members || $0.bytes > size.bytes) } ?? false
+        collection.map { $0.itemCount > 0 && ($0.itemCount > size.members || $0.bytes > size.bytes) } ?? false
     }
 }
 

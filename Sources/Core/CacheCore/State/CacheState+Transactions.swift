@@ -17,7 +17,14 @@ extension CacheState {
             let isRemembered = run.changes.count > 1 && history?.wantsLocalRecords == true
             if isRemembered { remember(nil, with: [], run.changes) }
             for change in run.changes {
-                self.change(change.effect, change.key, version, &effects, isRemembered: isRemembered)
+                self.change(
+                    change.effect,
+                    change.key,
+                    version,
+                    &effects,
+                    causes: change.causes,
+                    isRemembered: isRemembered
+                )
             }
         case .prepare(let id, let decider, let part):
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
@@ -31,7 +38,9 @@ extension CacheState {
             guard !transactions.isBarred(id) || leavesOut(.lateDecision) else { return .commit(.abandoned) }
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
             remember(id, with: others, run.changes)
-            for change in run.changes { self.change(change.effect, change.key, version, &effects, isRemembered: true) }
+            for change in run.changes {
+                self.change(change.effect, change.key, version, &effects, causes: change.causes, isRemembered: true)
+            }
             transactions.tables.decided[id] = others
             effects.commit = id
         case .finish(let id, let isCommitted):
@@ -94,7 +103,7 @@ extension CacheState {
             if prepared.progress != nil { forgetHistory() }
         }
         for change in piece.changes where counts {
-            self.change(change.effect, change.key, piece.version, &effects, isRemembered: true)
+            self.change(change.effect, change.key, piece.version, &effects, causes: change.causes, isRemembered: true)
         }
         // It has all edits of its keys, which may be a million.
         if prepared.progress != nil { effects.discarded.append(piece) }

@@ -108,7 +108,9 @@ package struct CacheState: Sendable {
             for entry in entries {
                 let hash = entry.key.hash
                 guard let current = store.get(entry.key, hash: hash), current.version == entry.version else { continue }
-                if current.isExpired(stamp) { change(.remove, entry.key, version, &effects) }
+                if current.isExpired(stamp) {
+                    change(.remove, entry.key, version, &effects, causes: ChangeCauses(.expired))
+                }
             }
         case .undo(let undo): change(undo.effect, undo.key, version, &effects)
         case .evict(let entries):
@@ -119,7 +121,9 @@ package struct CacheState: Sendable {
                 let expiring = store.expiringCount
                 guard store.evict(entry, at: version) else { continue }
                 if store.expiringCount < expiring { effects.expiries.append((entry.key, 0)) }
-                if effects.wantsChanges { effects.changed.append(entry.key) }
+                if effects.wantsChanges {
+                    effects.changed.append(ChangedKey(entry.key, causes: ChangeCauses(.evicted)))
+                }
             }
         case .removeAll(let databases):
             effects.discarded.append(store)
@@ -192,7 +196,13 @@ package struct CacheState: Sendable {
             }
             let expiring = store.expiringCount
             guard store.put(entry, at: found) else { return }
-            report(CacheKey([UInt8](key)), expiresAt: entry.expiresAt, expiringBefore: expiring, &effects)
+            report(
+                CacheKey([UInt8](key)),
+                .ofSet(expires: entry.expiresAt != 0),
+                expiresAt: entry.expiresAt,
+                expiringBefore: expiring,
+                &effects
+            )
         }
         return .setsDone(skipped: skipped)
     }
@@ -268,7 +278,11 @@ package struct CacheState: Sendable {
         func carryOut(_ operation: CacheOperation) -> CacheOutcome {
             guard room >= 0 else { return CacheOutcome(.refused(.answerTooLong), run.current.version) }
             let outcome = run.carryOut(operation)
-            if case .collection(.members(let members), _) = outcome.answer { room -= members.bytes }
+            switch outcome.answer {
+            case .collection(.members(let members), _), .collection(.claimed(let members, _, _), _):
+                room -= members.bytes
+            default: break
+            }
             return outcome
         }
         let outcomes = payload.earlier.map(carryOut)
@@ -278,7 +292,7 @@ package struct CacheState: Sendable {
         if case .none = effect {
             if let data = newer { store(data, key, stamp, &effects) }
         } else {
-            self.change(effect, key, last.version, &effects)
+            self.change(effect, key, last.version, &effects, causes: run.causes)
         }
         return .written(last.answer, last.version, earlier: outcomes)
     }
@@ -315,6 +329,7 @@ package struct CacheState: Sendable {
         _ key: CacheKey,
         _ version: CacheVersion,
         _ effects: inout CacheEffects,
+        causes: ChangeCauses? = nil,
         isRemembered: Bool = false
     ) {
         if store.hasCollections {
@@ -323,13 +338,14 @@ package struct CacheState: Sendable {
         }
         let expiring = store.expiringCount
         guard store.apply(effect, to: key, hash: key.hash, at: version) else { return }
-        report(key, expiresAt: effect.expiresAt, expiringBefore: expiring, &effects)
+        report(key, causes ?? ChangeCauses(of: effect), expiresAt: effect.expiresAt, expiringBefore: expiring, &effects)
     }
 
     /// Tells the effects of a change. The key is made only if they need it.
     @inline(__always)
     private mutating func report(
         _ changed: @autoclosure () -> CacheKey,
+        _ causes: @autoclosure () -> ChangeCauses,
         expiresAt: UInt64,
         expiringBefore: Int,
         _ effects: inout CacheEffects
@@ -338,7 +354,7 @@ package struct CacheState: Sendable {
         guard changesExpiry || effects.wantsChanges || store.isWrittenBack else { return }
         let key = changed()
         if changesExpiry { effects.expiries.append((key, expiresAt)) }
-        if effects.wantsChanges { effects.changed.append(key) }
+        if effects.wantsChanges { effects.changed.append(ChangedKey(key, causes: causes())) }
         if store.isWrittenBack { effects.dirty.append(key) }
     }
 }
@@ -352,7 +368,7 @@ package struct CacheEffects: Sendable {
     /// Keys that the backing store has to be told of.
     package var dirty: [CacheKey] = []
     /// The keys that were written or removed, if the caller wants them.
-    package var changed: [CacheKey] = []
+    package var changed: [ChangedKey] = []
     package var wantsChanges = false
     /// The changes of the key that the caller names.
     package var copiedChanges: [CopiedChange] = []

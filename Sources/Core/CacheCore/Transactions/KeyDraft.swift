@@ -75,8 +75,10 @@ package struct KeyDraft {
     /// Notes a change of the collection.
     private mutating func note(_ operation: CacheOperation, answered answer: CacheAnswer) {
         // The answers of many pops would not fit into that of one entry.
-        if case .collection(.members(let members), _) = answer, case .collection(let pop) = operation {
-            return note(.collection(pop.removing(members)), answered: .done)
+        if case .collection(let found, _) = answer, case .collection(let inner) = operation,
+            let short = inner.withShortAnswer(than: found)
+        {
+            return note(.collection(short), answered: .done)
         }
         isChanged = true
         logBytes += operation.argumentBytes + 32

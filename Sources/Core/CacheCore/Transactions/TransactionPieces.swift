@@ -93,11 +93,11 @@ extension CacheOperation {
         case .collection(let whole):
             let part = whole.part(from: offset, maxMembers: size.members, maxBytes: size.bytes)
             return (.collection(part.operation), part.next)
-        case .setCollection(let whole, let expiry) where whole.count > size.members || whole.bytes > size.bytes:
+        case .setCollection(let whole, let expiry) where whole.itemCount > size.members || whole.bytes > size.bytes:
             let slice = whole.slice(from: offset, maxMembers: size.members, maxBytes: size.bytes)
             let part: CacheOperation =
                 offset == 0 ? .setCollection(slice, expiry: expiry) : .collection(.init(whole.type, .extend(slice)))
-            return (part, offset + slice.count < whole.count ? offset + slice.count : nil)
+            return (part, offset + slice.itemCount < whole.itemCount ? offset + slice.itemCount : nil)
         default: return (self, nil)
         }
     }

@@ -19,6 +19,7 @@ extension CacheOperation: ByteCodable {
         case .bitField(let steps): writer.put(Byte(8), steps)
         case .collection(let operation): writer.put(Byte(9), operation)
         case .setCollection(let value, let expiry): writer.put(Byte(10), value, expiry)
+        case .raise(let marks): writer.put(Byte(11), marks)
         }
     }
 
@@ -40,6 +41,7 @@ extension CacheOperation: ByteCodable {
         case 8: self = try .bitField(reader.list(limit: BitField.maxSteps, "bit fields"))
         case 9: self = try .collection(reader.read())
         case 10: self = try .setCollection(reader.read(), expiry: reader.read())
+        case 11: self = try .raise(reader.list(limit: HyperLogLog.registerCount, "registers"))
         case let tag: throw .unknownTag(what: "cache operation", value: UInt64(tag))
         }
     }

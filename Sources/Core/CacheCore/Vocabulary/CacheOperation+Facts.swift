@@ -41,6 +41,7 @@ extension CacheOperation {
         case .addDecimal(let bytes), .append(let bytes): Facts(reads: true, givenBytes: bytes.count)
         case .setRange(_, let bytes): Facts(reads: true, isIdleAtZero: true, givenBytes: bytes.count)
         case .bitField: Facts(reads: true, givenBytes: nil)
+        case .raise: Facts(reads: true, isIdleAtZero: true, givenBytes: nil)
         case .collection: Facts(givenBytes: nil)
         case .setCollection(_, let expiry): Facts(expiry: expiry, givenBytes: nil)
         }

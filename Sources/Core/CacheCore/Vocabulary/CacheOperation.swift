@@ -20,6 +20,8 @@ package enum CacheOperation: Sendable, Equatable {
     case setRange(offset: UInt64, [UInt8])
     /// BITFIELD with a write among its steps. Answers `numbers`.
     case bitField([BitField])
+    /// PFADD. Answers `count` with 1 if the HyperLogLog is new or has changed.
+    case raise([HyperLogLog.Mark])
     /// A command for a hash, set, sorted set, list or stream. Answers `collection`.
     indirect case collection(CollectionOperation)
     /// The replacement of whatever the key has. Answers `done`.
@@ -124,7 +126,7 @@ package struct CacheOutcome: Sendable, Equatable {
 }
 
 /// Why nothing was done; Redis' own reasons first.
-package enum CacheRefusal: UInt8, Sendable, Equatable, CaseIterable {
+package enum CacheRefusal: UInt8, Error, Sendable, Equatable, CaseIterable {
     /// "value is not an integer or out of range"
     case notInteger = 1
     /// "increment or decrement would overflow"
@@ -151,6 +153,8 @@ package enum CacheRefusal: UInt8, Sendable, Equatable, CaseIterable {
     case operationTooLong = 13
     /// New members under an encrypted prefix.
     case encrypted = 14
+    case notHyperLogLog = 15
+    case damagedHyperLogLog = 16
 }
 
 /// The bounds of single keys and values; the same on every node.

@@ -6,10 +6,10 @@ extension ScoreOptions: ByteCodable {}
 extension CollectionRefusal: ByteCodable {}
 
 extension CollectionOperation: ByteCodable {
-    package func encode(into writer: inout ByteWriter) { writer.put(type, action, isMove) }
+    package func encode(into writer: inout ByteWriter) { writer.put(type, action, options) }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        try self.init(reader.read(), reader.read(), isMove: reader.read())
+        try self.init(reader.read(), reader.read(), options: reader.read())
     }
 }
 
@@ -42,6 +42,9 @@ extension CollectionOperation.Action: ByteCodable {
         case .shorten(let trim): writer.put(Byte(22), trim)
         case .lastID: writer.u8(23)
         case .extend(let slice): writer.put(Byte(24), slice)
+        case .group(let name, let action): writer.put(Byte(25), Blob(name), action)
+        case .describe(let question): writer.put(Byte(26), question)
+        case .setID(let id, let added, let maxDeleted): writer.put(Byte(27), id, added, maxDeleted)
         }
     }
 
@@ -77,6 +80,9 @@ extension CollectionOperation.Action: ByteCodable {
         case 22: self = try .shorten(reader.read())
         case 23: self = .lastID
         case 24: self = try .extend(reader.read())
+        case 25: self = try .group(reader.blob(), reader.read())
+        case 26: self = try .describe(reader.read())
+        case 27: self = try .setID(reader.read(), added: reader.read(), maxDeleted: reader.read())
         case let tag: throw .unknownTag(what: "collection operation", value: UInt64(tag))
         }
     }
@@ -95,6 +101,8 @@ extension CollectionAnswer: ByteCodable {
         case .rank(let rank, let score): writer.put(Byte(8), rank, score)
         case .id(let id): writer.put(Byte(9), id)
         case .refused(let refusal): writer.put(Byte(10), refusal)
+        case .claimed(let entries, let next, let deleted): writer.put(Byte(11), entries, next, deleted)
+        case .report(let report): writer.put(Byte(12), report)
         }
     }
 
@@ -110,6 +118,8 @@ extension CollectionAnswer: ByteCodable {
         case 8: self = try .rank(reader.read(), reader.read())
         case 9: self = try .id(reader.read())
         case 10: self = try .refused(reader.read())
+        case 11: self = try .claimed(reader.read(), next: reader.read(), deleted: reader.elements())
+        case 12: self = try .report(reader.read())
         case let tag: throw .unknownTag(what: "collection answer", value: UInt64(tag))
         }
     }
@@ -122,6 +132,8 @@ extension CollectionEdit: ByteCodable {
         case .delete(let name): writer.put(Byte(2), Blob(name))
         case .splice(let ranks, let items): writer.put(Byte(3), UInt64(ranks.lowerBound), UInt64(ranks.count), items)
         case .lastID(let id): writer.put(Byte(4), id)
+        case .record(let key, let value): writer.put(Byte(5), Blob(key), value.map(Blob.init))
+        case .records(let ranks, let items): writer.put(Byte(6), UInt64(ranks.lowerBound), UInt64(ranks.count), items)
         }
     }
 
@@ -131,6 +143,8 @@ extension CollectionEdit: ByteCodable {
         case 2: self = try .delete(name: reader.blob())
         case 3: self = try .splice(reader.ranks(), reader.read())
         case 4: self = try .lastID(reader.read())
+        case 5: self = try .record(reader.blob(), reader.optionalBlob())
+        case 6: self = try .records(reader.ranks(), reader.read())
         case let tag: throw .unknownTag(what: "collection edit", value: UInt64(tag))
         }
     }
@@ -220,7 +234,7 @@ extension Score: ByteCodable {
 }
 
 extension ByteReader {
-    fileprivate mutating func optionalBlob() throws(DecodingError) -> [UInt8]? { try bool() ? blob() : nil }
+    mutating func optionalBlob() throws(DecodingError) -> [UInt8]? { try bool() ? blob() : nil }
 
     fileprivate mutating func blobs() throws(DecodingError) -> [[UInt8]] {
         try list(limit: remaining, "members") { reader throws(DecodingError) in try reader.blob() }

@@ -11,6 +11,9 @@ package enum CollectionAnswer: Sendable, Equatable {
     case page(Members, next: UInt64)
     case rank(Int, Score)
     case id(StreamID)
+    /// What XAUTOCLAIM has claimed, where it would go on, and the pending entries that the stream no longer has.
+    indirect case claimed(Members, next: StreamID, deleted: [StreamID])
+    indirect case report(StreamReport)
     case refused(CollectionRefusal)
 
     package var bytes: Int {
@@ -18,6 +21,8 @@ package enum CollectionAnswer: Sendable, Equatable {
         case .counts(let counts): 8 * counts.count
         case .values(let values): values.reduce(0) { $0 + 1 + ($1?.count ?? 0) }
         case .members(let members), .page(let members, _): members.bytes
+        case .claimed(let entries, _, let deleted): entries.bytes + 16 * deleted.count
+        case .report(let report): report.bytes
         case .nothing, .done, .count, .rank, .id, .refused: 0
         }
     }
@@ -44,6 +49,14 @@ package enum CollectionRefusal: UInt8, Error, Sendable, CaseIterable {
     case invalid = 16
     case tooMuchToCombine = 17
     case tooMuchToMatch = 18
+    case noGroup = 19
+    case groupExists = 20
+    /// The three refusals of XSETID.
+    case idBelowLastEntry = 21
+    case idBelowDeleted = 22
+    case fewerAddedThanKept = 23
+    /// The member around which a search is to be made is not there.
+    case noCenter = 24
 
     /// Whether Redis would have carried the operation out.
     package var isLimit: Bool {

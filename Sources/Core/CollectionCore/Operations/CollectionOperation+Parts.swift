@@ -32,9 +32,11 @@ extension CollectionOperation {
                     atHead: atHead,
                     creates: creates
                 )
+            case .group(let name, .acknowledge(let ids)): .group(name, .acknowledge(take(ids) { _ in 16 }))
+            case .group(let name, .claim(let ids, let claim)): .group(name, .claim(take(ids) { _ in 16 }, claim))
             default: action
             }
-        return (Self(type, part, isMove: isMove), next)
+        return (Self(type, part, options: options), next)
     }
 
     /// Adds a part's answer to that of the earlier parts. Returns false if only one of them is a refusal.
@@ -45,6 +47,10 @@ extension CollectionOperation {
             sum = if case .push = action { later } else { .count(earlier + count) }
         case (.counts(let earlier), .counts(let counts)): sum = .counts(earlier + counts)
         case (.values(let earlier), .values(let values)): sum = .values(earlier + values)
+        case (.members(var earlier), .members(let members)):
+            earlier.append(members)
+            sum = .members(earlier)
+        case (.done, .done): sum = .done
         default: return false
         }
         return true
@@ -52,29 +58,47 @@ extension CollectionOperation {
 }
 
 extension CollectionValue {
-    /// Returns the members from this rank on, as many as fit and at least one. A stream's slice has its last id.
+    /// Returns the items from this rank on, as many as fit and at least one. A stream's records follow its members, and
+    /// each of its slices has its last id.
     package func slice(from rank: Int, maxMembers: Int, maxBytes: Int) -> CollectionValue {
-        var rest = Members(layout: type.layout, items: items[min(rank, count)..<count])
+        let start = min(rank, itemCount)
+        let isOfRecords = start >= count && itemCount > count
+        var rest = Members(
+            layout: .plain,
+            items: isOfRecords ? records[start - count..<records.count] : items[start..<count]
+        )
         var slice = CollectionValue(type)
         // A sorted set has each member twice.
-        let first = rest.takeFirst(maxMembers, maxBytes: type == .sortedSet ? maxBytes / 3 : maxBytes)
-        slice.apply(.splice(0..<0, first.items))
+        let first = rest.takeFirst(maxMembers, maxBytes: type == .sortedSet ? maxBytes / 3 : maxBytes).items
+        slice.apply(isOfRecords ? .records(0..<0, first) : .splice(0..<0, first))
         slice.apply(.lastID(lastID))
         return slice
     }
 
-    /// Adds the next slice. Returns false, and does nothing, if its members cannot follow those that are there.
+    /// Adds the next slice. Returns false, and does nothing, if its items cannot follow those that are there.
     package mutating func append(_ slice: CollectionValue) -> Bool {
-        guard slice.type == type, slice.count > 0, precedes(slice) else { return false }
-        apply(.splice(count..<count, slice.items))
+        guard slice.type == type, slice.itemCount > 0, precedes(slice) else { return false }
+        for edit in edits(appending: slice) { apply(edit) }
         return true
     }
 
-    /// Whether the slice's members can follow its own without breaking their order or repeating a name.
+    func edits(appending slice: CollectionValue) -> [CollectionEdit] {
+        var edits: [CollectionEdit] = slice.count > 0 ? [.splice(count..<count, slice.items)] : []
+        if slice.records.count > 0 { edits.append(.records(records.count..<records.count, slice.records)) }
+        return edits
+    }
+
+    /// Whether the slice's items can follow its own without breaking their order or repeating a name.
     func precedes(_ slice: CollectionValue) -> Bool {
         guard type != .list else { return true }
         var isNew = true
         slice.named.forEach { name, _ in isNew = isNew && withValue(of: Array(name)) { _ in } == nil }
-        return isNew && slice.lastID == lastID && items.rank(of: slice.items.withItem(at: 0) { Array($0) }) == count
+        return isNew && slice.lastID == lastID && items.precedes(slice.items) && records.precedes(slice.records)
+    }
+}
+
+extension ItemTree {
+    fileprivate func precedes(_ later: ItemTree) -> Bool {
+        later.count == 0 || rank(of: later.withItem(at: 0) { Array($0) }) == count
     }
 }

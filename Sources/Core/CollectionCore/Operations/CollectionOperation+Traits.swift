@@ -9,7 +9,8 @@ extension CollectionOperation {
         case .push(let elements, _, _): 1 + (elements.count - 1) / CollectionLimits.pushesPerMember
         case .values(let names), .lengths(let names), .delete(let names): names.count
         case .put(let members, _), .score(let members, _): members.count
-        case .extend(let slice): slice.count
+        case .extend(let slice): slice.itemCount
+        case .group(_, let action): action.entryCount
         case .sample(let count, _, _): max(1, min(count, CollectionLimits.handledMembers))
         default: 1
         }
@@ -33,7 +34,9 @@ extension CollectionOperation {
             }
         case .extend(let slice): slice.bytes
         case .scan(_, _, let pattern): pattern?.bytes.count ?? 0
-        case .sample, .count, .trim, .shorten, .lastID: 0
+        case .group(let name, .acknowledge(let ids)), .group(let name, .claim(let ids, _)): name.count + 16 * ids.count
+        case .group(let name, let action): name.count + action.consumer.count + 32
+        case .sample, .count, .trim, .shorten, .lastID, .describe, .setID: 0
         }
     }
 
@@ -41,6 +44,8 @@ extension CollectionOperation {
     package var searchedMembers: Int {
         switch action {
         case .put, .score, .add, .addDecimal, .delete, .sample(_, .removing, _): memberCount
+        case .group(_, .destroy), .group(_, .removeConsumer), .group(_, .pending): 0
+        case .group: memberCount
         default: 0
         }
     }
@@ -48,6 +53,7 @@ extension CollectionOperation {
     package var addsContent: Bool {
         switch action {
         case .put, .add, .addDecimal, .score, .push, .replace, .insert, .append, .extend: true
+        case .group(_, .create), .group(_, .addConsumer): true
         default: false
         }
     }
@@ -55,7 +61,16 @@ extension CollectionOperation {
     /// Whether its answer may be as long as a member.
     package var returnsMembers: Bool {
         switch action {
-        case .read, .values, .scan, .sample, .positions, .remove(_, returnsMembers: true): true
+        case .read, .values, .scan, .sample, .positions, .remove(_, returnsMembers: true), .describe: true
+        case .group(_, let action): action.returnsEntries && !options.contains(.quiet)
+        default: false
+        }
+    }
+
+    /// Whether only nodes of feature level 7 can read it.
+    package var isOfGroups: Bool {
+        switch action {
+        case .group, .describe, .setID: true
         default: false
         }
     }
@@ -96,8 +111,10 @@ extension CollectionOperation {
         }
     }
 
-    /// Returns the operation that removes what this pop has returned, and answers only with a count.
-    package func removing(_ members: Members) -> CollectionOperation {
+    /// Returns an operation that changes the same and has a short answer, or nil if this one has.
+    package func withShortAnswer(than answer: CollectionAnswer) -> CollectionOperation? {
+        if isOfGroups { return returnsMembers ? Self(type, action, options: .quiet) : nil }
+        guard case .members(let members) = answer else { return nil }
         if case .remove(let selection, _) = action { return Self(type, .remove(selection, returnsMembers: false)) }
         // Only a sample of all members is that large.
         let isAll = members.count > CollectionLimits.handledMembers
@@ -127,6 +144,6 @@ extension CollectionOperation {
             case (.sortedSet, _): .score(members.all, .onlyNew)
             default: .put(members.all, replaces: false)
             }
-        return Self(type, restoration, isMove: true)
+        return Self(type, restoration, options: .move)
     }
 }

@@ -43,25 +43,46 @@ package struct CollectionOperation: Sendable, Equatable {
         case append(fields: [UInt8], id: NewStreamID, trims: StreamTrim?, creates: Bool)
         case shorten(StreamTrim)
         case lastID
+
+        // Of streams, from feature level 7 on.
+        indirect case group([UInt8], GroupAction)
+        indirect case describe(StreamQuestion)
+        indirect case setID(StreamID, added: Int?, maxDeleted: StreamID)
+    }
+
+    package struct Options: OptionSet, ByteCodable, Sendable {
+        package let rawValue: UInt8
+
+        package init(rawValue: UInt8) { self.rawValue = rawValue }
+
+        /// It stores what another key gives up, which needs no room.
+        package static let move = Options(rawValue: 1)
+        /// A stream notes what it loses. The operations from before feature level 7 must go on leaving no record.
+        package static let countsRemovals = Options(rawValue: 2)
+        /// Its answer is `done`, because the client has had the real one from a draft.
+        package static let quiet = Options(rawValue: 4)
     }
 
     package let type: CollectionType
     package let action: Action
-    /// Whether it stores what another key gives up, which needs no room.
-    package let isMove: Bool
+    package let options: Options
 
-    package init(_ type: CollectionType, _ action: Action, isMove: Bool = false) {
-        self.isMove = isMove
+    package init(_ type: CollectionType, _ action: Action, options: Options = []) {
+        self.options = options
         self.type = type
         self.action = action
     }
 
+    package var isMove: Bool { options.contains(.move) }
+
     package var isWrite: Bool {
         switch action {
-        case .count, .read, .countSelected, .values, .lengths, .scan, .rank, .positions, .lastID: false
+        case .count, .read, .countSelected, .values, .lengths, .scan, .rank, .positions, .lastID, .describe,
+            .group(_, .pending):
+            false
         case .sample(_, let sampling, _): sampling == .removing
         case .remove, .delete, .put, .add, .addDecimal, .score, .push, .trim, .replace, .insert, .removeEqual, .append,
-            .shorten, .extend:
+            .shorten, .extend, .group, .setID:
             true
         }
     }
@@ -70,7 +91,7 @@ package struct CollectionOperation: Sendable, Equatable {
     var isValid: Bool {
         switch action {
         case .count: true
-        case .extend(let slice): slice.type == type && slice.count > 0
+        case .extend(let slice): slice.type == type && slice.itemCount > 0
         case .read(let selection), .countSelected(let selection), .remove(let selection, _): selection.suits(type)
         case .values(let names), .lengths(let names), .delete(let names):
             type == .stream ? names.allSatisfy { $0.count == 16 } : type != .list
@@ -80,7 +101,11 @@ package struct CollectionOperation: Sendable, Equatable {
         case .score(let members, _): type == .sortedSet && members.allSatisfy { Score.isValid($0.value) }
         case .rank: type == .sortedSet
         case .push, .trim, .replace, .insert, .positions, .removeEqual: type == .list
-        case .append, .shorten, .lastID: type == .stream
+        case .append, .shorten, .lastID, .setID: type == .stream
+        case .group(let name, let action):
+            type == .stream && max(name.count, action.consumer.count) <= GroupAction.nameBytes
+        case .describe(let question):
+            type == .stream && question.count >= 0 && question.group?.count ?? 0 <= GroupAction.nameBytes
         }
     }
 }

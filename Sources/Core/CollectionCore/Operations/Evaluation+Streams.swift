@@ -21,6 +21,37 @@ extension Evaluation {
         return .id(id)
     }
 
+    mutating func setID(_ id: StreamID, added: Int?, maxDeleted: StreamID) throws(CollectionRefusal) -> CollectionAnswer
+    {
+        guard value.exists else { throw .noKey }
+        var counts = StreamProgress(of: value).counts
+        guard id >= counts.maxDeleted else { throw .idBelowDeleted }
+        guard value.count == 0 || id >= value.items.withItem(at: value.count - 1, StreamID.init(bytes:)) else {
+            throw .idBelowLastEntry
+        }
+        guard added ?? .max >= value.count else { throw .fewerAddedThanKept }
+        if let added { counts.removed = added - value.count }
+        if maxDeleted != .zero { counts.maxDeleted = maxDeleted }
+        edits += [.record(RecordKey.counts.bytes, counts.record), .lastID(id)]
+        return .done
+    }
+
+    /// Adds the entries that the edits remove to the stream's counts.
+    mutating func countRemovals() {
+        var counts: StreamCounts = value.records.record(at: .counts) ?? .vacant
+        let before = counts.removed
+        for edit in edits {
+            switch edit {
+            case .delete(let name):
+                counts.removed &+= 1
+                counts.maxDeleted = max(counts.maxDeleted, name.withUnsafeBytes(StreamID.init(bytes:)))
+            case .splice(let ranks, _): counts.removed &+= ranks.count
+            default: break
+            }
+        }
+        if counts.removed != before { edits.append(.record(RecordKey.counts.bytes, counts.record)) }
+    }
+
     /// Returns how many entries go.
     /// - Parameter added: The id of an entry that the earlier edits append.
     mutating func shorten(by trim: StreamTrim, after added: StreamID?) -> Int {

@@ -12,7 +12,9 @@ extension CollectionOperation {
             guard isValid else { throw .invalid }
             guard value?.type ?? type == type else { throw .wrongType }
             var evaluation = Evaluation(value: value ?? CollectionValue(type), limits: limits)
-            let answer = try evaluation.answer(action)
+            var answer = try evaluation.answer(action)
+            if options.contains(.countsRemovals), type == .stream { evaluation.countRemovals() }
+            if options.contains(.quiet) { answer = .done }
             guard answer.bytes <= (isWrite ? limits.writeBytes : limits.readBytes) else {
                 throw isWrite ? .writeTooLong : .readTooLong
             }
@@ -35,6 +37,8 @@ extension CollectionOperation {
         case .score(let members, let options) where members.count > 1: first = .score([members[0]], options)
         case .delete(let names) where names.count > 1: first = .delete([names[0]])
         case .sample(2..., .removing, let seed): first = .sample(count: 1, .removing, seed: seed)
+        case .group(let name, .deliver(let consumer, 2..., _)):
+            first = .group(name, .deliver(to: consumer, count: 1, awaitsAck: false))
         default: return self
         }
         return Self(type, first).evaluate(on: value).edits.isEmpty ? self : Self(type, first)
@@ -80,6 +84,9 @@ struct Evaluation {
         case .shorten(let trim): .count(shorten(by: trim, after: nil))
         case .lastID: .id(value.lastID)
         case .extend(let slice): try extend(by: slice)
+        case .group(let name, let action): try answer(action, of: name)
+        case .describe(let question): try describe(question)
+        case .setID(let id, let added, let maxDeleted): try setID(id, added: added, maxDeleted: maxDeleted)
         }
     }
 
@@ -107,7 +114,7 @@ struct Evaluation {
     private mutating func extend(by slice: CollectionValue) throws(CollectionRefusal) -> CollectionAnswer {
         guard value.precedes(slice) else { throw .invalid }
         growth += slice.bytes
-        edits.append(.splice(value.count..<value.count, slice.items))
+        edits += value.edits(appending: slice)
         return .done
     }
 

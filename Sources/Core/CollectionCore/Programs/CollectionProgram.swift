@@ -17,6 +17,7 @@ package struct ProgramProgress: Sendable {
     indirect enum Stage: Sendable {
         case combining(Combination, Combination.Lookups)
         case drawing(Draw, place: Int)
+        case searching(NearbySearch)
     }
 
     var stage: Stage?
@@ -29,6 +30,7 @@ package struct ProgramProgress: Sendable {
         switch stage {
         case .combining(_, let lookups): lookups.result.bytes
         case .drawing(let draw, _): draw.bytes
+        case .searching(let search): search.bytes
         case nil: 0
         }
     }
@@ -45,6 +47,7 @@ package enum CollectionProgram: Sendable, Equatable {
     /// A move from the first set to the second, which must be another key.
     case moveMember([UInt8])
     case combine(Combination)
+    indirect case search(NearbySearch)
 
     /// Returns the places that it may change among so many keys.
     package func writtenPlaces(of count: Int) -> Range<Int> {
@@ -52,6 +55,7 @@ package enum CollectionProgram: Sendable, Equatable {
         case .each(let operations): operations.contains(where: \.isWrite) ? 0..<count : 0..<0
         case .popFirst, .moveElement, .moveMember: 0..<count
         case .combine(let combination): combination.goal == .store ? count - 1..<count : 0..<0
+        case .search: 1..<count
         }
     }
 
@@ -80,6 +84,10 @@ package enum CollectionProgram: Sendable, Equatable {
             try draw.advance(on: &keys, at: place, limits: limits)
             if !draw.isDone { progress.stage = .drawing(draw, place: place) }
             return Array(repeating: .nothing, count: place) + [.members(draw.drawn)]
+        case .searching(var search):
+            if let answer = search.advance(on: &keys, limits: limits) { return [answer] }
+            progress.stage = .searching(search)
+            return []
         }
     }
 
@@ -90,6 +98,11 @@ package enum CollectionProgram: Sendable, Equatable {
         case .each(let operations) where operations.count == 1 && operations[0].mayNeedProgram:
             return [try keys.take(operations[0], at: 0, &progress)]
         case .each(let operations):
+            // No stream may deliver if a later one lacks the group. The refusal stands in the place of that key.
+            for case (let place, .group(let name, _)) in operations.map(\.action).enumerated() where keys.count > 1 {
+                let answer = keys.perform(.init(.stream, .group(name, .pending(PendingFilter(count: 0)))), at: place)
+                if case .refused = answer { return Array(repeating: .nothing, count: place) + [answer] }
+            }
             return try operations.indices.map { place throws(CollectionRefusal) in
                 try keys.ask(operations[place], at: place)
             }
@@ -102,6 +115,10 @@ package enum CollectionProgram: Sendable, Equatable {
         case .moveElement(let fromHead, let toHead): return [try keys.moveElement(fromHead: fromHead, toHead: toHead)]
         case .moveMember(let name): return [try keys.moveMember(name)]
         case .combine(let combination): return [try combination.begin(&progress, on: &keys, limits: limits)]
+        case .search(var search):
+            try search.begin(on: &keys)
+            progress.stage = .searching(search)
+            return try advance(&progress, on: &keys, limits: limits)
         }
     }
 }
@@ -136,7 +153,7 @@ extension CollectionKeys {
     fileprivate mutating func moveElement(fromHead: Bool, toHead: Bool) throws(CollectionRefusal) -> CollectionAnswer {
         let end = Selection(isReversed: !fromHead, limit: 1)
         guard case .members(let moved) = try ask(.init(.list, .read(end)), at: 0) else { return .nothing }
-        try ask(.init(.list, .push(moved.all.map(\.name), atHead: toHead, creates: true), isMove: true), at: 1)
+        try ask(.init(.list, .push(moved.all.map(\.name), atHead: toHead, creates: true), options: .move), at: 1)
         try ask(.init(.list, .remove(end, returnsMembers: false)), at: 0)
         return .members(moved)
     }
@@ -145,7 +162,7 @@ extension CollectionKeys {
         guard try ask(.init(.set, .count), at: 0) != .count(0) else { return .count(0) }
         try ask(.init(.set, .count), at: 1)
         guard try ask(.init(.set, .lengths(of: [name])), at: 0) == .counts([0]) else { return .count(0) }
-        try ask(.init(.set, .put([Member(name: name)], replaces: false), isMove: true), at: 1)
+        try ask(.init(.set, .put([Member(name: name)], replaces: false), options: .move), at: 1)
         return try ask(.init(.set, .delete([name])), at: 0)
     }
 }

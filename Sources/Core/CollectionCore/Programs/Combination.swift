@@ -41,6 +41,8 @@ package struct Combination: Sendable, Equatable {
     /// A factor for the scores of each source, or none.
     package var weights: [Double] = []
     package var aggregate = Aggregate.sum
+    /// The part of its only source that ZRANGESTORE takes.
+    package var range: Selection?
 
     package init(_ kind: Kind, type: CollectionType, goal: Goal) {
         self.kind = kind
@@ -143,7 +145,7 @@ package struct Combination: Sendable, Equatable {
     {
         var bytes = 0
         return try sources.map { source throws(CollectionRefusal) in
-            let answer = try keys.ask(.init(source.type, .read(Selection())), at: source.place)
+            let answer = try keys.ask(.init(source.type, .read(range ?? Selection())), at: source.place)
             bytes += answer.bytes
             guard bytes <= limits.readBytes else { throw .readTooLong }
             return if case .members(let members) = answer { members } else { .empty }
@@ -151,8 +153,9 @@ package struct Combination: Sendable, Equatable {
     }
 
     private func source(at place: Int, of keys: inout some CollectionKeys) throws(CollectionRefusal) -> Source {
-        for type in [type, .set] {
-            if case .count(let count) = keys.perform(.init(type, .count), at: place) {
+        let counting = range.map(CollectionOperation.Action.countSelected) ?? .count
+        for type in range == nil ? [type, .set] : [type] {
+            if case .count(let count) = keys.perform(.init(type, counting), at: place) {
                 return Source(place: place, type: type, count: count)
             }
         }

@@ -29,6 +29,10 @@ package enum CollectionEdit: Sendable, Equatable {
     /// The replacement of the members of these ranks.
     case splice(Range<Int>, ItemTree)
     case lastID(StreamID)
+    /// The key and the value of a stream's record, or nil for its removal.
+    case record([UInt8], [UInt8]?)
+    /// The replacement of the records of these ranks.
+    case records(Range<Int>, ItemTree)
 
     static func remove(_ ranks: Range<Int>) -> CollectionEdit { .splice(ranks, ItemTree()) }
 
@@ -36,8 +40,9 @@ package enum CollectionEdit: Sendable, Equatable {
         switch self {
         case .put(let member): member.name.count + member.value.count
         case .delete(let name): name.count
-        case .splice(_, let items): items.bytes
+        case .splice(_, let items), .records(_, let items): items.bytes
         case .lastID: 16
+        case .record(let key, let value): key.count + (value?.count ?? 0)
         }
     }
 }
@@ -47,11 +52,13 @@ package enum CollectionEdit: Sendable, Equatable {
 package struct CollectionValue: Sendable, Equatable {
     package let type: CollectionType
     private(set) var items: ItemTree
-    /// A sorted set's members again, by the hashes of their names.
+    /// A sorted set's members again, by the hashes of their names. A stream has its records here.
     private var index = ItemTree()
     /// The highest id that a stream has had.
     private(set) var lastID = StreamID.zero
+    /// The digests of the members and of the records.
     private var sum: UInt64 = 0
+    private var recordSum: UInt64 = 0
 
     package init(_ type: CollectionType) {
         self.type = type
@@ -63,11 +70,18 @@ package struct CollectionValue: Sendable, Equatable {
     /// The part of `bytes` that takes no memory. It differs between replicas, so no result may depend on it.
     package var savedBytes: Int { items.root.savedBytes }
     /// Whether its key exists. Only a stream does so without members.
-    package var exists: Bool { count > 0 || lastID != .zero }
-    package var isSmall: Bool { count <= CollectionLimits.smallMembers && items.bytes <= CollectionLimits.smallBytes }
+    package var exists: Bool { itemCount > 0 || lastID != .zero }
+    /// What a stream knows beside its entries, such as its consumer groups. `RecordKey` lists the kinds.
+    var records: ItemTree { type == .stream ? index : ItemTree() }
+    /// The members and the records, which a copy in slices has to carry.
+    package var itemCount: Int { count + (type == .stream ? index.count : 0) }
+
+    package var isSmall: Bool {
+        count <= CollectionLimits.smallMembers && (type == .stream ? bytes : items.bytes) <= CollectionLimits.smallBytes
+    }
 
     package var digest: UInt64 {
-        sum &+ StableHash.combine(StableHash.combine(UInt64(type.rawValue), lastID.time), lastID.sequence)
+        sum &+ recordSum &+ StableHash.combine(StableHash.combine(UInt64(type.rawValue), lastID.time), lastID.sequence)
     }
 
     // MARK: Reading
@@ -95,7 +109,24 @@ package struct CollectionValue: Sendable, Equatable {
         case .delete(let name): replace(name, with: nil)
         case .splice(let ranks, let added): splice(ranks, with: added)
         case .lastID(let id): .lastID(exchange(&lastID, with: id))
+        case .record(let key, let value): replaceRecord(key, with: value)
+        case .records(let ranks, let added): spliceRecords(ranks, with: added)
         }
+    }
+
+    private mutating func replaceRecord(_ key: [UInt8], with new: [UInt8]?) -> CollectionEdit {
+        let old = index.replace(key, rest: new)
+        if let old { recordSum &-= (key + old).withUnsafeBytes(StableHash.bytes) }
+        if let new { recordSum &+= (key + new).withUnsafeBytes(StableHash.bytes) }
+        return .record(key, old)
+    }
+
+    private mutating func spliceRecords(_ ranks: Range<Int>, with added: ItemTree) -> CollectionEdit {
+        let removed = index[ranks]
+        index.remove(ranks)
+        index.insert(contentsOf: added, at: ranks.lowerBound)
+        recordSum &+= Self.digest(ofRecords: added) &- Self.digest(ofRecords: removed)
+        return .records(ranks.lowerBound..<ranks.lowerBound + added.count, removed)
     }
 
     private mutating func replace(_ name: [UInt8], with new: [UInt8]?) -> CollectionEdit {
@@ -129,7 +160,7 @@ package struct CollectionValue: Sendable, Equatable {
         let first = ranks.lowerBound
         let before = link(at: first - 1)
         let after = link(at: ranks.upperBound)
-        if ranks.count == count { index = ItemTree() } else { updateIndex(removed, arePresent: false) }
+        if ranks.count == count, type != .stream { index = ItemTree() } else { updateIndex(removed, arePresent: false) }
         updateIndex(added, arePresent: true)
         items.remove(ranks)
         items.insert(contentsOf: added, at: first)
@@ -184,6 +215,12 @@ package struct CollectionValue: Sendable, Equatable {
         StableHash.combine(name.withUnsafeBytes(StableHash.bytes), value.withUnsafeBytes(StableHash.bytes))
     }
 
+    private static func digest(ofRecords records: ItemTree) -> UInt64 {
+        var sum: UInt64 = 0
+        records.forEach { sum &+= StableHash.bytes($0) }
+        return sum
+    }
+
     /// A list's order counts by each pair of neighbours. A push beside a long element must not read all of that.
     private static func link(_ element: Bytes) -> UInt64 {
         StableHash.bytes(Bytes(rebasing: element.prefix(linkBytes)))
@@ -213,14 +250,19 @@ package struct CollectionValue: Sendable, Equatable {
 }
 
 extension CollectionValue: ByteCodable {
+    /// What stands before a stream with records, which only feature level 7 has.
+    private static let recordsMark: UInt8 = 0x80
+
     package func encode(into writer: inout ByteWriter) { encode(into: &writer, spills: false) }
 
     /// A sorted set is written in both orders, so that it loads without being sorted.
     /// - Parameter spills: Whether pieces of the writer's stream may end within the collection.
     package func encode(into writer: inout ByteWriter, spills: Bool) {
+        let hasRecords = itemCount > count
+        if hasRecords { writer.u8(Self.recordsMark) }
         writer.put(type)
         items.encode(into: &writer, spills: spills)
-        if type == .sortedSet { index.encode(into: &writer, spills: spills) }
+        if type == .sortedSet || hasRecords { index.encode(into: &writer, spills: spills) }
         if type == .stream { writer.put(lastID) }
         writer.u64(digest)
     }
@@ -243,9 +285,12 @@ extension CollectionValue: ByteCodable {
 
     /// Reads what this process has written, without checking the members.
     package init(trusting reader: inout ByteReader) throws(DecodingError) {
+        let hasRecords = try reader.skip(byte: Self.recordsMark)
         type = try reader.read()
+        try reader.require(!hasRecords || type == .stream, "records")
         items = try ItemTree(decoding: &reader, shape: type.shape)
-        if type == .sortedSet { index = try reader.read() }
+        if type == .sortedSet || hasRecords { index = try reader.read() }
+        if hasRecords { recordSum = Self.digest(ofRecords: index) }
         if type == .stream { lastID = try reader.read() }
         sum = try reader.u64() &- digest
     }

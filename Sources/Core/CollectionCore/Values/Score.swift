@@ -4,7 +4,7 @@
 package struct Score: Sendable, Equatable {
     private let bits: UInt64
 
-    static let zero = Score(bytes: [0x80])
+    package static let zero = Score(bytes: [0x80])
 
     /// Returns nil for NaN. Minus zero becomes zero.
     package init?(_ number: Double) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclinePrimitives
 
-package struct StreamID: Sendable, Comparable, CustomStringConvertible {
+package struct StreamID: Sendable, Hashable, Comparable, CustomStringConvertible {
     package let time: UInt64
     package let sequence: UInt64
 
@@ -21,6 +21,11 @@ package struct StreamID: Sendable, Comparable, CustomStringConvertible {
     package var next: StreamID? {
         guard sequence == .max else { return StreamID(time: time, sequence: sequence + 1) }
         return time == .max ? nil : StreamID(time: time + 1, sequence: 0)
+    }
+
+    package var previous: StreamID? {
+        guard sequence == 0 else { return StreamID(time: time, sequence: sequence - 1) }
+        return time == 0 ? nil : StreamID(time: time - 1, sequence: .max)
     }
 
     package static func < (left: StreamID, right: StreamID) -> Bool {

@@ -132,6 +132,9 @@ package final class ScriptMachine {
         }
     }
 
+    /// Whether the script takes the answer to the command of the last event. A call that is a statement drops it.
+    package var usesAnswer: Bool { nativeCall.destination.count != 0 }
+
     /// Brings the answer to the command of the last event. The next `run` goes on with it.
     package func resume(with reply: ScriptReply) {
         guard case .command(let raisesErrors) = pending else { preconditionFailure("No command waits for an answer.") }

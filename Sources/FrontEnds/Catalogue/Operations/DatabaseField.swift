@@ -39,7 +39,7 @@ extension CacheRequest {
             transaction.requests = transaction.requests.map { $0.moved(to: database) }
             return .transaction(transaction)
         case .statistics, .flush, .reseal: return self
-        case .readMany, .watch, .writeMany, .setAll, .move, .script, .keys, .randomKey, .clear, .replicate,
+        case .readMany, .watch, .writeMany, .setAll, .move, .merge, .script, .keys, .randomKey, .clear, .replicate,
             .collections, .publish, .subscriptions:
             invariantFailure("the catalogue has made a request that only Redis' commands make")
         }

@@ -23,6 +23,8 @@ extension CommandID {
     static let latency = CommandTable.shared.id(of: "LATENCY")
     static let subscribe = CommandTable.shared.id(of: "SUBSCRIBE")
     static let unsubscribe = CommandTable.shared.id(of: "UNSUBSCRIBE")
+    static let ssubscribe = CommandTable.shared.id(of: "SSUBSCRIBE")
+    static let sunsubscribe = CommandTable.shared.id(of: "SUNSUBSCRIBE")
     static let psubscribe = CommandTable.shared.id(of: "PSUBSCRIBE")
     static let punsubscribe = CommandTable.shared.id(of: "PUNSUBSCRIBE")
     static let pubsub = CommandTable.shared.id(of: "PUBSUB")

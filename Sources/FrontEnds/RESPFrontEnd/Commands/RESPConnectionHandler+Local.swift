@@ -62,8 +62,8 @@ extension RESPConnectionHandler {
         case .nodes: Roster.view.write(services.node(as: caller.accessContext).roster(), &writer)
         case .cluster: return cluster(command)
         case .info: return info(command)
-        case .subscribe, .psubscribe: joinChannels(command, as: id)
-        case .unsubscribe, .punsubscribe: leaveChannels(command, as: id)
+        case .subscribe, .psubscribe, .ssubscribe: return joinChannels(command, as: id)
+        case .unsubscribe, .punsubscribe, .sunsubscribe: leaveChannels(command, as: id)
         case .sentinel: sentinel(command)
         case .role: role()
         case .latency: if command.text(1).uppercased() == "LATEST" { writer.array(0) } else { writer.map(0) }
@@ -177,14 +177,13 @@ extension RESPConnectionHandler {
 
     /// Returns what `redis-benchmark` and client libraries ask before they begin.
     private func config(_ command: RESPCommand) {
-        guard command.text(1).uppercased() == "GET" else {
-            return writeError("ERR CONFIG supports only GET; settings are given at start-up (syncline config docs)")
-        }
+        guard command.text(1).uppercased() == "GET" else { return setConfig(command) }
         let configuration = services.configuration
         let known: [(String, String)] = [
             ("appendfsync", "always"), ("appendonly", "yes"), ("databases", String(CacheDatabase.count)),
             ("maxclients", String(configuration.maximumClients)),
             ("maxmemory", String(configuration.store.bytes)), ("maxmemory-policy", configuration.store.policy.rawValue),
+            (Self.eventSetting, cache?.lackOfKeyEvents == nil ? "KEA" : ""),
             ("proto-max-bulk-len", String(CacheLimits.valueBytes)), ("save", ""),
             ("slowlog-log-slower-than", String(slowThreshold.nanoseconds / 1_000)),
             ("slowlog-max-len", String(configuration.slowLog.capacity)),
@@ -194,6 +193,21 @@ extension RESPConnectionHandler {
         let found = known.filter { pair in wanted.contains { $0.matches(Array(pair.0.utf8)) } }
         writer.map(found.count)
         for pair in found { writer.pair(pair.0, pair.1) }
+    }
+
+    private static let eventSetting = "notify-keyspace-events"
+
+    /// Events cost nothing without a subscriber, so all are always on, and a program may ask for any of them.
+    private func setConfig(_ command: RESPCommand) {
+        guard command.count == 4, command.text(2).lowercased() == Self.eventSetting else {
+            return writeError("ERR CONFIG supports only GET; settings are given at start-up (syncline config docs)")
+        }
+        let failure = "ERR CONFIG SET failed (possibly related to argument '\(Self.eventSetting)') - "
+        if let lack = cache?.lackOfKeyEvents { return writeError(failure + lack.line) }
+        guard command.text(3).allSatisfy("KEAg$lshzxetd".contains) else {
+            return writeError(failure + "Invalid event class character. Use 'Ag$lshzxetdKE'; Syncline lacks m and n.")
+        }
+        writer.simple("OK")
     }
 
     /// Redis' cluster clients learn that there is nothing to redirect: any node serves any request.

@@ -72,7 +72,7 @@ extension RESPConnectionHandler {
                 hasUsedKeys = true
                 if failover.isStranded { return refuseWithoutLease(id) }
             }
-            if id.has(.pubsub), id == .subscribe || id == .psubscribe || id == .pubsub,
+            if id.has(.pubsub), id == .subscribe || id == .psubscribe || id == .ssubscribe || id == .pubsub,
                 let opening = services.channels.opening,
                 let eventLoop
             {

@@ -87,6 +87,7 @@ extension RESPConnectionHandler {
         case .error(let line), .fatal(let line): writeError(line)
         case .text(let text): writer.verbatim(text)
         case .status(let text): writer.simple(text)
+        case .given: break
         case .written(let output): write(output)
         }
     }
@@ -178,7 +179,8 @@ extension RESPConnectionHandler {
         var pending: EventLoopFuture<String>?
         switch slot.id {
         // Their confirmations are pushes, which CLIENT REPLY does not silence.
-        case .subscribe, .unsubscribe, .psubscribe, .punsubscribe: pending = runLocal(slot.id, command)
+        case .subscribe, .unsubscribe, .psubscribe, .punsubscribe, .ssubscribe, .sunsubscribe:
+            pending = runLocal(slot.id, command)
         default: reply { pending = runLocal(slot.id, command) }
         }
         guard let pending else { return finish(slot) }

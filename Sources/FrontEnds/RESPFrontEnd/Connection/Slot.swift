@@ -64,6 +64,8 @@ enum SlotReply {
     case fatal(String)
     case text(String)
     case status(String)
+    /// The command has written its answer itself.
+    case given
     /// Bytes that are RESP already.
     indirect case written(LongOutput)
 
@@ -85,6 +87,7 @@ enum SlotReply {
 
     init(_ text: Result<String, any Error>, to id: CommandID) {
         switch text {
+        case .success where id.has(.pubsub): self = .given
         case .success(let text): self = id == .client || id == .script ? .status(text) : .text(text)
         case .failure(let error): self = .error("ERR \(error.inWords)")
         }

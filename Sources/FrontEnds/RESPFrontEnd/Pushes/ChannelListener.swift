@@ -10,11 +10,17 @@ final class ChannelListener {
     private static let topicBytes = 320
 
     private(set) var topics: Set<Topic> = []
+    /// The number of sharded channels among them, which Redis counts apart.
+    private(set) var shardCount = 0
+    let events: KeyEventFeed?
     /// The budget for the messages that the client has not taken.
     var backlog = Reservation()
     /// The messages that wait for the principal's rate.
     private var held = CircularBuffer<Subscriber.Delivery>(initialCapacity: 0)
     private(set) var heldBytes = 0
+    /// The messages that have come while a subscription waits for its confirmation, or nil if none does.
+    var unconfirmed: [Subscriber.Delivery]? { didSet { if unconfirmed == nil { unconfirmedBytes = 0 } } }
+    private var unconfirmedBytes = 0
     private let subscriber: Subscriber
     /// Without it, the connection gets only what the node itself publishes.
     private let hub: ChannelHub?
@@ -22,7 +28,8 @@ final class ChannelListener {
     private var bytes = 0
     private var reservation = Reservation()
 
-    init(_ subscriber: Subscriber, at hub: ChannelHub?, budget: RequestBudget) {
+    init(_ subscriber: Subscriber, at hub: ChannelHub?, cache: CacheCaller?, budget: RequestBudget) {
+        events = cache.map { KeyEventFeed(of: $0, for: subscriber) }
         self.subscriber = subscriber
         self.hub = hub
         self.budget = budget
@@ -37,14 +44,21 @@ final class ChannelListener {
             )
         }
         do { try reservation.grow(to: bytes, from: budget) } catch { throw Problem(error) }
-        if !topic.isOfNode { try hub?.add(subscriber, to: topic) }
+        try events?.add(topic)
+        do { if !topic.isOfNode { try hub?.add(subscriber, to: topic) } } catch {
+            events?.remove(topic)
+            throw error
+        }
         topics.insert(topic)
+        if topic.kind == .shardChannel { shardCount += 1 }
         bytes += topic.name.count + Self.topicBytes
     }
 
     func remove(_ topic: Topic) {
         guard topics.remove(topic) != nil else { return }
         hub?.remove(subscriber, from: topic)
+        events?.remove(topic)
+        if topic.kind == .shardChannel { shardCount -= 1 }
         bytes -= topic.name.count + Self.topicBytes
         guard bytes < reservation.bytes / 4 else { return }
         topics = Set(Array(topics))
@@ -58,12 +72,20 @@ final class ChannelListener {
     }
 
     func wants(_ delivery: Subscriber.Delivery) -> Bool {
-        topics.contains(Topic(delivery.pattern ?? delivery.message.channel, isPattern: delivery.pattern != nil))
+        topics.contains(delivery.pattern.map { Topic($0, .pattern) } ?? delivery.message.topic)
     }
 
     func hold(_ delivery: Subscriber.Delivery) {
         held.append(delivery)
         heldBytes += delivery.message.bytes
+    }
+
+    /// Returns false if they can be sent now. Those that find no room are lost, which ends the connection.
+    func holdUntilConfirmed(_ deliveries: [Subscriber.Delivery]) -> Bool {
+        guard unconfirmed != nil else { return false }
+        unconfirmedBytes += deliveries.reduce(0) { $0 + $1.message.bytes }
+        if reserve(backlog: unconfirmedBytes) { unconfirmed? += deliveries } else { subscriber.post(nil) }
+        return true
     }
 
     func takeHeld() -> Subscriber.Delivery? {
@@ -74,6 +96,7 @@ final class ChannelListener {
     }
 
     func end() {
+        events?.end()
         for topic in exchange(&topics, with: []) { hub?.remove(subscriber, from: topic) }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import SynclineAccessCore
+import SynclineCacheCore
 import SynclineCatalogue
 import SynclineLoopSupport
 import SynclinePrimitives
@@ -16,47 +17,100 @@ extension RESPConnectionHandler {
 
     func listens(to channel: String) -> Bool { channels?.topics.contains(Topic(Array(channel.utf8))) == true }
 
-    func joinChannels(_ command: RESPCommand, as id: CommandID) {
-        guard let named = topics(in: command, as: id), let loop = context?.eventLoop else { return }
+    /// Returns a future if the confirmations have to wait, until no keyspace event can be missed any more.
+    func joinChannels(_ command: RESPCommand, as id: CommandID) -> EventLoopFuture<String>? {
+        guard let named = topics(in: command, as: id), let loop = context?.eventLoop else { return nil }
         let permissions = named.filter(needsGrant).map {
             $0.isPattern ? Permission(.read, .channel, [], .some) : Permission(.read, .channel, $0.name)
         }
-        guard permissions.isEmpty || isAllowed(table[id].name, permissions) else { return }
+        guard permissions.isEmpty || isAllowed(table[id].name, permissions) else { return nil }
         let isStranger = caller.login.kind == .nobody
         guard !isStranger || named.count + (channels?.topics.count ?? 0) <= Self.topicsWithoutLogin else {
-            return writeError("LIMIT a connection without a login may have \(Self.topicsWithoutLogin) channels")
+            writeError("LIMIT a connection without a login may have \(Self.topicsWithoutLogin) channels")
+            return nil
         }
         seat.stay()
         if channels == nil {
             let subscriber = Subscriber(as: caller.login, on: loop, budget: budget) { [weak self] in
                 self?.receive($0, hasLoss: $1)
             }
-            channels = ChannelListener(subscriber, at: isStranger ? nil : services.channels, budget: budget)
+            let hub = isStranger ? nil : services.channels
+            channels = ChannelListener(subscriber, at: hub, cache: mayReadKeys ? cache : nil, budget: budget)
         }
         defer { if channels?.topics.isEmpty == true { channels = nil } }
-        for topic in named {
-            do { try channels?.add(topic) } catch { return writeError(error.line) }
-            confirm(id, topic: topic)
+        var joined: [(topic: Topic, count: Int)] = []
+        var refusal: Problem?
+        for topic in named where refusal == nil {
+            do { try channels?.add(topic) } catch { refusal = error }
+            if refusal == nil { joined.append((topic, count(of: topic.kind))) }
         }
+        let answer = { [self, joined, refusal] in
+            for (topic, count) in joined { confirm(id, topic: topic, count: count) }
+            if let refusal { writeError(refusal.line) }
+        }
+        guard let events = channels?.events, joined.contains(where: \.topic.isOfKeyEvents) else {
+            answer()
+            return nil
+        }
+        return follow(events, on: loop, then: answer)
+    }
+
+    /// Messages that come meanwhile are held back, since a client expects none before its confirmation.
+    private func follow(_ events: KeyEventFeed, on loop: any EventLoop, then answer: @escaping () -> Void)
+        -> EventLoopFuture<String>
+    {
+        let ended = loop.makePromise(of: String.self)
+        var isWaiting = true
+        channels?.unconfirmed = []
+        let patience = TimeAmount.nanoseconds(Int64(services.configuration.requestTimeout.nanoseconds))
+        let timer = loop.assumeIsolated().scheduleTask(in: patience) { [self] in
+            isWaiting = false
+            if takesPushes { cutOff("has waited in vain for the shards to report keyspace events") }
+            ended.succeed("")
+        }
+        events.follow { [self] in
+            guard exchange(&isWaiting, with: false) else { return }
+            timer.cancel()
+            // This may be called within a turn of the shards.
+            loop.assumeIsolated().execute { [self] in
+                answer()
+                receive(channels?.unconfirmed.take() ?? [], hasLoss: false)
+                ended.succeed("")
+            }
+        }
+        return ended.futureResult
+    }
+
+    /// Keyspace events go by the grants for the keys.
+    private var mayReadKeys: Bool {
+        CacheDatabase.all.contains { caller.login.may(.cache(.read, .some, in: $0)) }
+    }
+
+    private func count(of kind: Topic.Kind) -> Int {
+        guard let channels else { return 0 }
+        return kind == .shardChannel ? channels.shardCount : channels.topics.count - channels.shardCount
     }
 
     /// Clients of Sentinel listen to all its events, which begin with a sign, and need no grant for that.
     private func needsGrant(_ topic: Topic) -> Bool {
-        guard topic.isPattern else { return !topic.isOfNode && !"+-".utf8.contains(topic.name.first ?? 0) }
+        if topic.isOfKeyEvents { return !mayReadKeys }
+        guard topic.isPattern else {
+            return topic.kind == .shardChannel || !topic.isOfNode && !"+-".utf8.contains(topic.name.first ?? 0)
+        }
         return !services.configuration.isSentinelOpen || !topic.matches(Topic.failovers)
     }
 
     func leaveChannels(_ command: RESPCommand, as id: CommandID) {
         guard var named = topics(in: command, as: id) else { return }
         if named.isEmpty, let own = channels?.topics {
-            named = own.filter { $0.isPattern == (id == .punsubscribe) }.sorted {
+            named = own.filter { $0.kind == id.topicKind }.sorted {
                 $0.name.lexicographicallyPrecedes($1.name)
             }
         }
-        if named.isEmpty { confirm(id, topic: nil) }
+        if named.isEmpty { confirm(id, topic: nil, count: count(of: id.topicKind)) }
         for topic in named {
             channels?.remove(topic)
-            confirm(id, topic: topic)
+            confirm(id, topic: topic, count: count(of: topic.kind))
         }
         if channels?.topics.isEmpty == true { channels = nil }
     }
@@ -73,16 +127,16 @@ extension RESPConnectionHandler {
             return nil
         }
         return (1..<command.count).map {
-            Topic([UInt8](buffer: command.argument($0)), isPattern: id == .psubscribe || id == .punsubscribe)
+            Topic([UInt8](buffer: command.argument($0)), id.topicKind)
         }
     }
 
-    private func confirm(_ id: CommandID, topic: Topic?) {
+    private func confirm(_ id: CommandID, topic: Topic?, count: Int) {
         let before = writer.buffer.readableBytes
         writer.push(3)
         writer.bulk(table[id].name.lowercased())
         if let topic { writer.bulk(topic.name) } else { writer.null() }
-        writer.integer(channels?.topics.count ?? 0)
+        writer.integer(count)
         output.countAsked(writer.buffer.readableBytes - before)
     }
 
@@ -98,6 +152,7 @@ extension RESPConnectionHandler {
 
     private func receive(_ deliveries: [Subscriber.Delivery], hasLoss: Bool) {
         guard takesPushes, let channels else { return }
+        if !hasLoss, channels.holdUntilConfirmed(deliveries) { return }
         for delivery in deliveries where channels.wants(delivery) {
             let behind = writer.buffer.readableBytes + channels.heldBytes + delivery.message.bytes
             guard channels.reserve(backlog: behind) else {
@@ -128,7 +183,7 @@ extension RESPConnectionHandler {
     private func send(_ delivery: Subscriber.Delivery) {
         deliver { writer in
             writer.push(delivery.pattern == nil ? 3 : 4)
-            writer.bulk(delivery.pattern == nil ? "message" : "pmessage")
+            writer.bulk(delivery.pattern != nil ? "pmessage" : delivery.message.isSharded ? "smessage" : "message")
             if let pattern = delivery.pattern { writer.bulk(pattern) }
             writer.bulk(delivery.message.channel)
             writer.bulk(delivery.message.payload)
@@ -138,4 +193,14 @@ extension RESPConnectionHandler {
 
 extension Topic {
     fileprivate func matches(_ channel: String) -> Bool { KeyPattern(name).matches(Array(channel.utf8)) }
+}
+
+extension CommandID {
+    fileprivate var topicKind: Topic.Kind {
+        switch self {
+        case .psubscribe, .punsubscribe: .pattern
+        case .ssubscribe, .sunsubscribe: .shardChannel
+        default: .channel
+        }
+    }
 }

@@ -54,10 +54,18 @@ extension RedisError {
                 "a command may combine \(CollectionLimits.combinedMembers) members and look up "
                     + "\(CollectionLimits.searchedBytes >> 20) MiB of them, so scan them instead; nothing was done"
             case .tooMuchToMatch: "the pattern takes more than 16 million comparisons, so use a shorter one"
+            case .noGroup: "No such consumer group"
+            case .groupExists: "Consumer Group name already exists"
+            case .idBelowLastEntry: "The ID specified in XSETID is smaller than the target stream top item"
+            case .idBelowDeleted: "The ID specified in XSETID is smaller than current max_deleted_entry_id"
+            case .fewerAddedThanKept: "The entries_added specified in XSETID is smaller than the target stream length"
+            case .noCenter: "could not decode requested zset member"
             case .invalid: "the operation does not suit the type of its collection"
             }
         switch refusal {
         case .wrongType: self.init(text, code: "WRONGTYPE")
+        case .noGroup: self.init(text, code: "NOGROUP")
+        case .groupExists: self.init(text, code: "BUSYGROUP")
         case _ where refusal.isLimit: self = .limit(text)
         default: self.init(text)
         }

@@ -14,7 +14,8 @@ extension Words {
     func call(_ key: CacheKey, _ action: CollectionOperation.Action, as shape: MemberShape = .one(.name))
         -> ParsedCommand
     {
-        let operation = CollectionOperation(type, action)
+        let isCounted = type == .stream && action.mayRemoveEntries && context.isUpgraded
+        let operation = CollectionOperation(type, action, options: isCounted ? .countsRemovals : [])
         guard !operation.isWrite || operation.mayNeedProgram else {
             return .write(key, .collection(operation), as: .members(shape))
         }
@@ -102,6 +103,13 @@ extension Words {
 }
 
 extension CollectionOperation.Action {
+    fileprivate var mayRemoveEntries: Bool {
+        switch self {
+        case .delete, .shorten, .append(_, _, trims: .some, _): true
+        default: false
+        }
+    }
+
     static func pop(fromHead: Bool, count: Int = 1) -> Self {
         .remove(Selection(isReversed: !fromHead, limit: count), returnsMembers: true)
     }

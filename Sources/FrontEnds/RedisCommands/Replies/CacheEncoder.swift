@@ -35,15 +35,18 @@ package struct CacheEncoder: Sendable {
         switch result {
         case .written(.collection(let answer, _), _): return write(.collected([answer], keys: []), shape, into: &writer)
         case .collected(let answers, let keys):
-            if case .refused(let refusal) = answers.last { return RedisError(refusal).line }
             guard case .members(let form) = shape else { return Problem.unanswered.line }
+            if let error = form.error(in: answers) { return error.line }
             // A move that has waited in vain answers as the pops do.
             if answers.isEmpty {
                 writer.nullArray()
             } else {
                 form.write(answers, keys: keys.map(\.name), into: &writer)
             }
-        case .announced(let channel): writer.integer(channels?.receivers(of: channel) ?? 0)
+        case .announced(let topic): writer.integer(channels?.receivers(of: topic) ?? 0)
+        case .read(let value) where shape == .estimate: return write(.reads([value]), shape, into: &writer)
+        case .reads(let values) where shape == .estimate:
+            do { writer.integer(try HyperLogLog.estimate(ofUnion: values)) } catch { return Problem(error).line }
         case .read(let value):
             guard value.collection == nil || !shape.needsString else { return Problem(CacheRefusal.wrongType).line }
             read(value, shape, into: &writer)
@@ -78,6 +81,7 @@ package struct CacheEncoder: Sendable {
         case .bit(let field): writer.integer(Int(field.read(from: read.value ?? [])))
         case .bitFields(let fields):
             written(.numbers(fields.map { $0.read(from: read.value ?? []) }), shape, into: &writer)
+        case .bits(let question): writer.integer(question.answer(for: read.value))
         case .usage(let keyBytes) where read.value != nil:
             writer.integer(keyBytes + (read.collection?.cost ?? read.value?.count ?? 0) + CacheEntry.overhead)
         case .references where read.value != nil: writer.integer(1)
@@ -138,6 +142,7 @@ package struct CacheEncoder: Sendable {
         case (.count(let count), _): writer.integer(Int(count))
         case (.value(let value, _), _): bulk(value, into: &writer)
         case (.number(let text), _): writer.bulk(text)
+        case (.numbers(let numbers), .bit): writer.integer(Int(numbers[0] ?? 0))
         case (.numbers(let numbers), _):
             writer.array(numbers.count)
             for number in numbers {

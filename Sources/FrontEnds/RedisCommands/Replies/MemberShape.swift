@@ -32,11 +32,20 @@ package struct MemberElements {
 /// The form that Redis gives to the answer of a collection.
 package enum MemberShape: Sendable, Equatable {
     /// What is shown of each member, value or length.
-    package enum Part: Sendable {
-        case name, value, score, presence, length, entry
+    package enum Part: Sendable, Equatable {
+        case name, value, score, presence, length, entry, id
+        /// A pending entry with its idle time at this moment, or else with the time of its delivery.
+        indirect case pending(at: UInt64?)
+        case ownPending
+        case place(PlaceShape.Details)
         case nameAndValue, nameAndScore, nameAndScoreText
 
-        var width: Int { self == .nameAndValue || self == .nameAndScore || self == .nameAndScoreText ? 2 : 1 }
+        var width: Int {
+            switch self {
+            case .nameAndValue, .nameAndScore, .nameAndScoreText: 2
+            default: 1
+            }
+        }
     }
 
     case ok
@@ -52,15 +61,27 @@ package enum MemberShape: Sendable, Equatable {
     case streams
     /// Null for a stream, and an empty array if the key is absent.
     case noEntries
+    indirect case group(GroupShape)
+    indirect case places(PlaceShape)
 }
 
 extension MemberShape {
+    /// Returns the refusal that the answers end with, if any.
+    func error(in answers: [CollectionAnswer]) -> RedisError? {
+        guard case .refused(let refusal) = answers.last else { return nil }
+        return if case .group(let shape) = self { shape.error(refusal, at: answers.count - 1) } else {
+            RedisError(refusal)
+        }
+    }
+
     /// Writes the reply, given what the program has returned.
     package func write(_ answers: [CollectionAnswer], keys: [[UInt8]], into sink: inout some ReplySink) {
         let shape = self
-        guard shape != .streams else { return sink.write(streams: answers, keys: keys) }
         switch (answers.last ?? .nothing, shape) {
-        case (.refused(let refusal), _): sink.error(RedisError(refusal).line)
+        case (.refused, _): if let error = error(in: answers) { sink.error(error.line) }
+        case (_, .streams): sink.write(streams: answers, keys: keys, showsEmpty: false)
+        case (_, .group(let form)): form.write(answers, into: &sink)
+        case (.values(let scores), .places(let form)): form.write(scores, into: &sink)
         case (.done, _), (_, .ok): sink.simple("OK")
         case (.count(let count), _), (.rank(let count, _), .one): sink.integer(count)
         case (.id(let id), _): sink.write(text: id.description)
@@ -85,7 +106,7 @@ extension MemberShape {
         case (.members, .noEntries): sink.nullArray()
         case (.members(let members), _): sink.write(members, as: shape)
         case (.nothing, .optionalArray), (.nothing, .keyAndMember), (.nothing, .keyAndMembers): sink.nullArray()
-        case (.nothing, _): sink.write(.empty, as: shape)
+        case (.nothing, _), (.claimed, _), (.report, _): sink.write(.empty, as: shape)
         }
     }
 }
@@ -115,13 +136,13 @@ extension ReplySink {
         case .map:
             map(count)
             return .nameAndValue
-        case .ok, .streams, .noEntries:
+        case .ok, .streams, .noEntries, .group, .places:
             array(count)
             return .entry
         }
     }
 
-    fileprivate mutating func write(_ members: Members, as shape: MemberShape) {
+    mutating func write(_ members: Members, as shape: MemberShape) {
         elements(MemberElements(members: members, part: begin(shape, count: members.count), nests: nests(shape)))
     }
 
@@ -141,18 +162,24 @@ extension ReplySink {
         case .value, .nameAndValue: bulk(value)
         case .score, .nameAndScore: double(digits: Score(bytes: value).digits)
         case .nameAndScoreText: Score(bytes: value).digits.withUnsafeBytes { bulk($0) }
+        case .id: write(StreamID(bytes: name))
+        case .pending(let now): write(pending: value, id: name, at: now, showsConsumer: true)
+        case .ownPending: write(pending: value, id: name, at: nil, showsConsumer: false)
+        case .place(let details): write(found: name, distance: value, with: details)
         case .entry:
             array(2)
             write(text: StreamID(bytes: name).description)
+            // Only a pending entry that was deleted has no fields.
+            guard !value.isEmpty else { return nullArray() }
             let words = StreamFields.unpack(value)
             array(words.count)
             for word in words { word.withUnsafeBytes { bulk($0) } }
         }
     }
 
-    fileprivate mutating func write(streams answers: [CollectionAnswer], keys: [[UInt8]]) {
+    mutating func write(streams answers: [CollectionAnswer], keys: [[UInt8]], showsEmpty: Bool) {
         let found = zip(keys, answers).compactMap { key, answer -> (key: [UInt8], entries: Members)? in
-            if case .members(let entries) = answer, entries.count > 0 { (key, entries) } else { nil }
+            if case .members(let entries) = answer, entries.count > 0 || showsEmpty { (key, entries) } else { nil }
         }
         guard !found.isEmpty else { return nullArray() }
         if isRESP3 { map(found.count) } else { array(found.count) }
@@ -163,7 +190,7 @@ extension ReplySink {
         }
     }
 
-    fileprivate mutating func write(text: String) {
+    mutating func write(text: String) {
         var text = text
         text.withUTF8 { bulk(Bytes($0)) }
     }

@@ -18,6 +18,9 @@ package enum ReplyShape: Equatable {
     case encoding, references
     case bit(BitField)
     case bitFields([BitField])
+    indirect case bits(BitQuestion)
+    /// The estimate of one HyperLogLog, or of several together.
+    case estimate
     case usage(keyBytes: Int)
     /// The answer is the time that is left, -1 for a key that never expires, or -2 for no key.
     case timeToLive(isSeconds: Bool)
@@ -37,7 +40,7 @@ package enum ReplyShape: Equatable {
 
     var needsString: Bool {
         switch self {
-        case .value, .length, .range, .bit, .bitFields: true
+        case .value, .length, .range, .bit, .bitFields, .bits: true
         default: false
         }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
 import SynclinePrimitives
+import SynclineServices
 
 extension Command {
     static let bits: [Command] = [
@@ -15,10 +16,57 @@ extension Command {
         Command("GETBIT key offset", flags: [.readOnly, .fast], does: "Returns one bit of a string.") {
             try .read($0.key(), as: .bit($0.field(isSigned: false, width: 1, mayCountFields: false)))
         },
+        Command("SETBIT key offset bit", flags: [.write, .needsRoom], does: "Sets one bit and returns the old one.") {
+            let key = try $0.key()
+            var field = try $0.field(isSigned: false, width: 1, mayCountFields: false)
+            let mistake = RedisError("bit is not an integer or out of range")
+            field.action = .set
+            field.number = Int64(try $0.integer(from: 0, else: mistake))
+            guard field.number <= 1 else { throw mistake }
+            return .write(key, .bitField([field]), as: .bit(field))
+        },
+        Command("BITCOUNT key [first last [BYTE|BIT]]", flags: .readOnly, does: "Counts the bits that are set.") {
+            let key = try $0.key()
+            guard $0.rest.count != 1 else { throw RedisError.syntax }
+            return .read(key, as: .bits(try $0.bitRange(seeking: nil)))
+        },
+        Command(
+            "BITPOS key bit [first [last [BYTE|BIT]]]",
+            flags: .readOnly,
+            does: "Returns the place of the first bit with this value."
+        ) {
+            let key = try $0.key()
+            let bit = try $0.integer()
+            guard bit == 0 || bit == 1 else { throw RedisError("The bit argument must be 1 or 0.") }
+            return .read(key, as: .bits(try $0.bitRange(seeking: bit == 1)))
+        },
+        Command(
+            "BITOP AND|OR|XOR|NOT destination source [source …]",
+            flags: [.write, .needsRoom],
+            keys: .range(from: 2, through: -1),
+            does: "Stores a bitwise combination of strings and returns its length."
+        ) {
+            let kind: StringMerge.Kind =
+                try $0.take("AND") ? .and : $0.take("OR") ? .or : $0.choose("XOR", or: "NOT") ? .xor : .not
+            let target = try $0.key()
+            guard kind != .not || $0.rest.count == 1 else {
+                throw RedisError("BITOP NOT must be called with a single source key.")
+            }
+            return ParsedCommand(.merge(StringMerge(kind, of: try $0.keys(), into: target)))
+        },
     ]
 }
 
 extension Words {
+    fileprivate mutating func bitRange(seeking bit: Bool?) throws(RedisError) -> BitQuestion {
+        guard rest.count <= 3 else { throw .syntax }
+        var question = BitQuestion(sought: bit)
+        if !isEmpty { question.start = try integer() }
+        if !isEmpty { question.end = try integer() }
+        if !isEmpty { question.countsBits = try choose("BIT", or: "BYTE") }
+        return question
+    }
+
     fileprivate mutating func bitFields() throws(RedisError) -> ParsedCommand {
         let key = try key()
         var steps: [BitField] = []

@@ -45,7 +45,7 @@ extension Command {
             // Clients probe with SET, so its refusal must not abort their transaction.
             has: ["GET": 1 ... .max, "SET": 2 ... .max],
             lacks: "HELP RESETSTAT REWRITE",
-            does: "Returns the settings that Redis clients ask for."
+            does: "Returns the settings that Redis clients ask for. SET takes only notify-keyspace-events."
         ),
         Command(
             "CLUSTER INFO",

@@ -6,14 +6,6 @@ extension Command {
         "expiry of fields":
             "HEXPIRE HEXPIREAT HEXPIRETIME HPERSIST HPEXPIRE HPEXPIREAT HPEXPIRETIME HPTTL HTTL HGETEX HSETEX",
         "SORT": "SORT SORT_RO",
-        "such command for collections": "ZINTER ZINTERCARD ZDIFF ZDIFFSTORE ZRANGESTORE HGETDEL XINFO XSETID",
-        "geospatial indexes":
-            "GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUS_RO GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO GEOSEARCH "
-            + "GEOSEARCHSTORE",
-        "consumer groups": "XACK XAUTOCLAIM XCLAIM XGROUP XPENDING XREADGROUP",
-        "such command for bitmaps": "BITCOUNT BITOP BITPOS SETBIT",
-        "HyperLogLogs": "PFADD PFCOUNT PFDEBUG PFMERGE PFSELFTEST",
-        "sharded channels": "SPUBLISH SSUBSCRIBE SUNSUBSCRIBE",
         "functions": "FUNCTION FCALL FCALL_RO",
         "way to swap databases": "SWAPDB",
         "RDB format": "DUMP MIGRATE RESTORE RESTORE-ASKING",
@@ -21,7 +13,7 @@ extension Command {
         "replication with Redis": "FAILOVER PSYNC REPLCONF REPLICAOF SLAVEOF SYNC",
         "ACL users, but tokens": "ACL",
         "modules": "MODULE",
-        "such command": "DEBUG LCS LOLWUT MONITOR SHUTDOWN",
+        "such command": "DEBUG HGETDEL LCS LOLWUT MONITOR PFDEBUG PFSELFTEST SHUTDOWN",
     ]
 
     /// What Syncline lacks, for each of Redis' commands that needs it.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
 import SynclineCollectionCore
 
 extension Command {
@@ -187,6 +188,41 @@ extension Command {
             keys: .firstAndCounted,
             does: "Stores the intersection and returns its size."
         ) { try $0.combineScored(.intersection, goal: .store) },
+        Command(
+            "ZINTER numkeys key [key …] [WEIGHTS weight …] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]",
+            on: .sortedSet,
+            flags: .readOnly,
+            keys: .counted(at: 1),
+            does: "Returns the intersection."
+        ) { try $0.combineScored(.intersection, goal: .members) },
+        Command(
+            "ZINTERCARD numkeys key [key …] [LIMIT n]",
+            on: .sortedSet,
+            flags: .readOnly,
+            keys: .counted(at: 1),
+            does: "Returns the size of the intersection."
+        ) { try $0.combineScored(.intersection, goal: .count(limit: .max)) },
+        Command(
+            "ZDIFF numkeys key [key …] [WITHSCORES]",
+            on: .sortedSet,
+            flags: .readOnly,
+            keys: .counted(at: 1),
+            does: "Returns the members that only the first key has."
+        ) { try $0.combineScored(.difference, goal: .members) },
+        Command(
+            "ZDIFFSTORE destination numkeys key [key …]",
+            on: .sortedSet,
+            flags: [.write, .needsRoom],
+            keys: .firstAndCounted,
+            does: "Stores them and returns their number."
+        ) { try $0.combineScored(.difference, goal: .store) },
+        Command(
+            "ZRANGESTORE destination source start stop [BYSCORE|BYLEX] [REV] [LIMIT offset count]",
+            on: .sortedSet,
+            flags: [.write, .needsRoom],
+            keys: .two,
+            does: "Stores what ZRANGE would return, and returns its size."
+        ) { try $0.range(by: nil, isReversed: nil, into: $0.key()) },
     ]
 }
 
@@ -251,15 +287,19 @@ extension Words {
         let keys = try keys(count)
         var combination = Combination(kind, type: .sortedSet, goal: goal)
         var part = MemberShape.Part.name
+        let hasScores = kind != .difference && (goal == .members || goal == .store)
         while !isEmpty {
-            if take("WEIGHTS", followedBy: count) {
+            if case .count = goal, take("LIMIT", followedBy: 1) {
+                let limit = try integer(from: 0, else: RedisError("LIMIT can't be negative"))
+                combination = Combination(kind, type: .sortedSet, goal: .count(limit: limit == 0 ? .max : limit))
+            } else if hasScores, take("WEIGHTS", followedBy: count) {
                 combination.weights = try keys.map { _ throws(RedisError) in
                     try score(else: RedisError("weight value is not a float")).number
                 }
             } else if goal == .members, take("WITHSCORES") {
                 part = .nameAndScore
             } else {
-                guard take("AGGREGATE") else { throw .syntax }
+                guard hasScores, take("AGGREGATE") else { throw .syntax }
                 combination.aggregate = try take("SUM") ? .sum : choose("MIN", or: "MAX") ? .min : .max
             }
         }
@@ -269,7 +309,9 @@ extension Words {
     // MARK: Ranges
 
     /// The order and the direction are nil if options choose them.
-    fileprivate mutating func range(by order: Order?, isReversed: Bool?) throws(RedisError) -> ParsedCommand {
+    fileprivate mutating func range(by order: Order?, isReversed: Bool?, into target: CacheKey? = nil)
+        throws(RedisError) -> ParsedCommand
+    {
         let key = try key()
         var bounds = try postpone(2)
         var order = order
@@ -277,7 +319,7 @@ extension Words {
         var window = (offset: 0, limit: -1)
         var part = MemberShape.Part.name
         while !isEmpty {
-            if take("WITHSCORES") {
+            if target == nil, take("WITHSCORES") {
                 part = .nameAndScore
             } else if take("LIMIT", followedBy: 2) {
                 window = try (integer(), integer())
@@ -299,7 +341,10 @@ extension Words {
         selection.isReversed = isReversed == true
         selection.offset = isByRank ? 0 : window.offset
         selection.limit = window.limit
-        return call(key, .read(selection), as: .pairs(part))
+        guard let target else { return call(key, .read(selection), as: .pairs(part)) }
+        var copy = Combination(.union, type: .sortedSet, goal: .store)
+        copy.range = selection
+        return try call(keys: [key, target], program: .combine(copy), as: .pairs(part))
     }
 
     fileprivate mutating func selection(by order: Order, isEndFirst: Bool = false) throws(RedisError) -> Selection {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
 import SynclineCollectionCore
 
 extension Command {
@@ -20,7 +21,7 @@ extension Command {
             on: .stream,
             flags: [.write, .fast],
             does: "Removes entries and returns how many existed."
-        ) { try $0.call($0.key(), .delete($0.ids())) },
+        ) { try $0.call($0.key(), .delete($0.ids().map(\.bytes))) },
         Command("XLEN key", on: .stream, flags: [.readOnly, .fast], does: "Returns the number of entries.") {
             try $0.call($0.key(), .count)
         },
@@ -43,6 +44,12 @@ extension Command {
             keys: .streams,
             does: "Returns the entries after these ids."
         ) { try $0.newEntries() },
+        Command(
+            "XSETID key id [ENTRIESADDED n] [MAXDELETEDID id]",
+            on: .stream,
+            flags: [.write, .needsRoom, .fast],
+            does: "Sets the last id of a stream, and the counts that XINFO shows."
+        ) { try $0.call($0.key(), $0.lastID()) },
     ]
 }
 
@@ -58,11 +65,9 @@ extension Words {
         return StreamID(time: time, sequence: sequence)
     }
 
-    private mutating func id() throws(RedisError) -> StreamID { try Self.id(Self.text(next())) }
+    mutating func id() throws(RedisError) -> StreamID { try Self.id(Self.text(next())) }
 
-    fileprivate mutating func ids() throws(RedisError) -> [[UInt8]] {
-        try rest.map { _ throws(RedisError) in try id().bytes }
-    }
+    mutating func ids() throws(RedisError) -> [StreamID] { try rest.map { _ throws(RedisError) in try id() } }
 
     // MARK: Writing
 
@@ -130,18 +135,38 @@ extension Words {
         return try text.hasSuffix("-*") ? .within(time: Self.id(text.dropLast() + "0").time) : .exactly(Self.id(text))
     }
 
+    fileprivate mutating func lastID() throws(RedisError) -> CollectionOperation.Action {
+        let last = try id()
+        var added: Int?
+        var maxDeleted = StreamID.zero
+        while !isEmpty {
+            if take("ENTRIESADDED", followedBy: 1) {
+                added = try integer()
+                guard added ?? 0 >= 0 else { throw RedisError("entries_added must be positive") }
+                continue
+            }
+            guard take("MAXDELETEDID", followedBy: 1) else { throw .syntax }
+            maxDeleted = try id()
+            guard last >= maxDeleted else {
+                throw RedisError("The ID specified in XSETID is smaller than the provided max_deleted_entry_id")
+            }
+        }
+        return .setID(last, added: added, maxDeleted: maxDeleted)
+    }
+
     // MARK: Reading
 
-    private static func bound(_ word: [UInt8], isEnd: Bool) throws(RedisError) -> [UInt8]? {
+    /// Returns the first or the last id of an interval.
+    static func bound(_ word: [UInt8], isEnd: Bool) throws(RedisError) -> StreamID {
         let text = text(word)
         let isExcluded = text.hasPrefix("(")
         let id: StreamID =
             text == "-"
             ? .zero : text == "+" ? .last : try id(text.dropFirst(isExcluded ? 1 : 0), sequence: isEnd ? .max : 0)
-        guard !isExcluded || id != (isEnd ? .zero : .last) else {
+        guard let included = !isExcluded ? id : isEnd ? id.previous : id.next else {
             throw RedisError("invalid \(isEnd ? "end" : "start") ID for the interval")
         }
-        return isEnd == isExcluded ? id.bytes : id.next?.bytes
+        return included
     }
 
     fileprivate mutating func entries(isReversed: Bool) throws(RedisError) -> ParsedCommand {
@@ -149,35 +174,52 @@ extension Words {
         let ends = try next(2)
         let start = try Self.bound(ends[isReversed ? 1 : 0], isEnd: false)
         let end = try Self.bound(ends[isReversed ? 0 : 1], isEnd: true)
-        var selection = Selection(.keys(start: start, end: end), isReversed: isReversed)
+        var selection = Selection(.keys(start: start.bytes, end: end.next?.bytes), isReversed: isReversed)
         while take("COUNT") { selection.limit = max(0, try integer()) }
         return call(key, .read(selection), as: selection.limit == 0 ? .noEntries : .array(.entry))
     }
 
-    /// The operation for `$` returns the last id, from which a wait goes on.
-    fileprivate mutating func newEntries() throws(RedisError) -> ParsedCommand {
+    /// Reads the options of XREAD or XREADGROUP, and the keys behind them.
+    mutating func streams(otherOption: (inout Words) throws(RedisError) -> Void) throws(RedisError) -> (
+        keys: [CacheKey], limit: Int?, timeout: UInt64?
+    ) {
         var count = 0
         var timeout: UInt64?
         while !take("STREAMS", followedBy: 1) {
-            if try choose("COUNT", or: "BLOCK") { count = try integer() } else { timeout = try milliseconds() }
+            if take("COUNT", followedBy: 1) {
+                count = try integer()
+            } else if take("BLOCK", followedBy: 1) {
+                timeout = try milliseconds()
+            } else {
+                try otherOption(&self)
+            }
         }
         guard rest.count.isMultiple(of: 2) else {
             throw RedisError(
                 "Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
             )
         }
-        let keys = try keys(rest.count / 2)
+        return (try keys(rest.count / 2), count > 0 ? count : nil, timeout)
+    }
+
+    /// The operation for `$` returns the last id, from which a wait goes on.
+    fileprivate mutating func newEntries() throws(RedisError) -> ParsedCommand {
+        let (keys, limit, timeout) = try streams { words throws(RedisError) in
+            guard let option = words.take("GROUP", followedBy: 2) ? "GROUP" : words.take("NOACK") ? "NOACK" : nil else {
+                throw .syntax
+            }
+            throw RedisError("The \(option) option is only supported by XREADGROUP. You called XREAD instead.")
+        }
         let reads = try keys.map { _ throws(RedisError) in
             guard !take("$") else { return CollectionOperation(.stream, .lastID) }
-            let later = Selection(.keys(start: try id().next?.bytes, end: nil), limit: count > 0 ? count : -1)
+            guard !take(">") else {
+                throw RedisError(
+                    "The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option."
+                )
+            }
+            let later = Selection(.keys(start: try id().next?.bytes, end: nil), limit: limit ?? -1)
             return CollectionOperation(.stream, .read(later))
         }
-        return try call(
-            keys: keys,
-            program: .each(reads),
-            as: .streams,
-            timeout: timeout,
-            limit: count > 0 ? count : -1
-        )
+        return try call(keys: keys, program: .each(reads), as: .streams, timeout: timeout, limit: limit ?? -1)
     }
 }

@@ -9,9 +9,10 @@ package final class Command: Sendable {
 
     /// Redis' commands, under the headings of the reference.
     package static let groups: KeyValuePairs<String, [Command]> = [
-        "Connections": connections, "Strings": strings + bits, "Keys": anyKeys + expiries, "Databases": databases,
-        "Hashes": hashes, "Lists": lists, "Sets": sets, "Sorted sets": sortedSets, "Streams": streams,
-        "Channels": channels, "Transactions and scripts": transactions,
+        "Connections": connections, "Strings": strings + bits + hyperLogLogs, "Keys": anyKeys + expiries,
+        "Databases": databases, "Hashes": hashes, "Lists": lists, "Sets": sets, "Sorted sets": sortedSets,
+        "Places": places, "Streams": streams + consumerGroups, "Channels": channels,
+        "Transactions and scripts": transactions,
     ]
 
     /// The name in upper case and the arguments, of which the optional ones stand in brackets.

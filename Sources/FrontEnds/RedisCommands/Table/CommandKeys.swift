@@ -9,6 +9,8 @@ package enum CommandKeys: Sendable {
     case counted(at: Int)
     /// A destination, and then such a word.
     case firstAndCounted
+    /// A source, and the destination behind the last STORE or STOREDIST.
+    case firstAndStored
     /// The first half of what follows STREAMS.
     case streams
 
@@ -22,7 +24,7 @@ package enum CommandKeys: Sendable {
     package var fixed: [Int] {
         switch self {
         case .range(let first, let last, let step): [first, last, step]
-        case .firstAndCounted: Self.first.fixed
+        case .firstAndCounted, .firstAndStored: Self.first.fixed
         case .keyless, .counted, .streams: [0, 0, 0]
         }
     }
@@ -30,7 +32,7 @@ package enum CommandKeys: Sendable {
     package var areMovable: Bool {
         switch self {
         case .keyless, .range: false
-        case .counted, .firstAndCounted, .streams: true
+        case .counted, .firstAndCounted, .firstAndStored, .streams: true
         }
     }
 
@@ -44,8 +46,17 @@ package enum CommandKeys: Sendable {
             guard let keys = Int(word(place)), (0..<count - place).contains(keys) else { return nil }
             return Array(place + 1..<place + 1 + keys)
         case .firstAndCounted: return Self.counted(at: 2).places(among: count, word: word).map { [1] + $0 }
+        case .firstAndStored:
+            return [1]
+                + (1..<count).dropFirst(5).filter { ["STORE", "STOREDIST"].contains(word($0 - 1).uppercased()) }.suffix(
+                    1
+                )
         case .streams:
-            guard let first = (2..<count).first(where: { word($0 - 1).uppercased() == "STREAMS" }),
+            // A group or a consumer may have that name too.
+            guard
+                let first = (2..<count).dropFirst(word(1).uppercased() == "GROUP" ? 3 : 0).first(where: {
+                    word($0 - 1).uppercased() == "STREAMS"
+                }),
                 (count - first).isMultiple(of: 2)
             else { return nil }
             return Array(first..<(first + count) / 2)

@@ -35,7 +35,9 @@ extension CommandTable {
         case .multi: if id.has(.noMulti) { throw origin.refusal(isRedisRule: id.has(.own)) }
         case .script, .readOnlyScript:
             guard id.has(.suitsScripts) else { throw origin.refusal(isRedisRule: id.has([.noScript, .own])) }
-            if origin == .readOnlyScript, id.has(.write) || self[id] === Command.publish {
+            if origin == .readOnlyScript,
+                id.has(.write) || self[id] === Command.publish || self[id] === Command.shardPublish
+            {
                 throw RedisError("Write commands are not allowed from read-only scripts.")
             }
         }

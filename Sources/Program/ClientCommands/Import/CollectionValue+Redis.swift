@@ -23,7 +23,7 @@ extension StreamID {
 
 /// Translates between a collection and the words of Redis' commands.
 extension CollectionValue {
-    private static let batchMembers = 4_096
+    static let batchMembers = 4_096
     private static let batchBytes = 1 << 20
 
     /// Whether it needs more than one transaction.
@@ -48,14 +48,16 @@ extension CollectionValue {
     }
 
     /// Returns the commands that build it under an absent key, in batches to send at once.
-    func batches(building key: [UInt8]) -> some Sequence<[RedisWords]> {
+    /// - Parameter marksLastID: Whether a stream gets its last id here, in a way that every version knows.
+    func batches(building key: [UInt8], marksLastID: Bool) -> some Sequence<[RedisWords]> {
         let head = RedisWords(type.commands.add, key: key)
         return sequence(state: Optional(members)) { rest in
             guard let batch = rest?.takeFirst(Self.batchMembers, maxBytes: Self.batchBytes).all else { return nil }
             if rest?.count == 0 { rest = nil }
             guard type == .stream else { return [head + batch.flatMap(words)] }
             let entries = batch.map { head + words(of: $0) }
-            guard rest == nil, case .id(let last) = answer(to: .lastID), last.bytes != batch.last?.name else {
+            guard rest == nil, marksLastID, case .id(let last) = answer(to: .lastID), last.bytes != batch.last?.name
+            else {
                 return entries
             }
             // The ids of removed entries must not come again.

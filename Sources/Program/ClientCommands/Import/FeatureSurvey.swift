@@ -16,7 +16,7 @@ struct FeatureSurvey {
     private let target: ImportTarget
     private(set) var problems: Set<String> = []
     private(set) var warnings: Set<String> = []
-    private(set) var unchecked: Set = ["the options of commands, the Lua of scripts, and the use of XINFO STREAM"]
+    private(set) var unchecked: Set = ["the options of commands, and the Lua of scripts"]
 
     init(of source: ImportSource, for target: ImportTarget) async throws {
         self.target = target

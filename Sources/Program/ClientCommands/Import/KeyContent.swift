@@ -12,12 +12,22 @@ struct KeyContent {
     let value: Value
     /// The milliseconds that it had left when it was read, or nil if it does not expire.
     let life: Int64?
+    var groups = StreamGroups()
     private let readAt = ContinuousClock.now
 
     /// The milliseconds that are left now. They stay above zero, which commands would refuse.
     var remaining: Int64? { life.map { max(1, $0 - Int64(readAt.duration(to: .now) / .milliseconds(1))) } }
 
     var collection: CollectionValue? { if case .collection(let collection) = value { collection } else { nil } }
+
+    /// Whether it is a collection that needs more than one transaction.
+    var isLarge: Bool { collection?.isLarge == true || groups.pendingCount > CollectionValue.batchMembers }
+
+    /// Returns the commands that build a collection under an absent key, in batches to send at once.
+    func batches(building key: [UInt8]) -> some Sequence<[RedisWords]> {
+        let members = collection.map { AnySequence($0.batches(building: key, marksLastID: groups.isEmpty)) }
+        return [members ?? AnySequence([]), AnySequence(groups.batches(building: key))].joined()
+    }
 
     var bytes: Int {
         switch value {
@@ -29,12 +39,13 @@ struct KeyContent {
     var isHyperLogLog: Bool { if case .string(let bytes) = value { bytes.starts(with: "HYLL".utf8) } else { false } }
 
     func storeBytes(as key: CacheKey) -> Int {
-        key.bytes.count + (collection.map { CacheCollection($0).cost } ?? bytes) + CacheEntry.overhead
+        key.bytes.count + (collection.map { CacheCollection($0).cost } ?? bytes) + groups.bytes + CacheEntry.overhead
     }
 
-    /// Leaves out the last id of a stream, which Syncline does not tell.
+    /// Leaves out the last id of a stream, which an older Syncline does not tell.
     func hasValue(of other: KeyContent) -> Bool {
-        switch (value, other.value) {
+        guard groups.matches(other.groups) else { return false }
+        return switch (value, other.value) {
         case (.string(let own), .string(let other)): own == other
         case (.collection(let own), .collection(let other)): own.type == other.type && own.members == other.members
         default: false

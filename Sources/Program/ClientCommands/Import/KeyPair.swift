@@ -36,9 +36,9 @@ struct KeyPair {
     func check() async throws -> Summary? {
         guard let original = try await readOriginal() else { return nil }
         var summary = Summary(of: original, as: key)
-        guard let collection = original.collection else { return summary }
+        guard original.collection != nil else { return summary }
         try await requirePlaceForCollection()
-        if collection.isLarge {
+        if original.isLarge {
             summary.overlap = Int(
                 try await target.withLink { try await $0.ask("MEMORY USAGE", key: key.name) }.int ?? 0
             )

@@ -34,8 +34,11 @@ struct KeyReader {
         guard found[0].int == Int64(collection.count) || !needsRest else {
             throw ImportRefusal(reason: "it has changed while it was read, so stop its writers")
         }
-        if isOriginal, type == .stream { collection.apply(.lastID(try await lastID())) }
-        return content(.collection(collection), life: found[1])
+        let groups = type == .stream ? try await readGroups(of: &collection) : StreamGroups()
+        var content = content(.collection(collection), life: found[1])
+        content?.groups = groups
+        if content?.isLarge == true, !takesLarge { throw TooLarge() }
+        return content
     }
 
     private func content(_ value: KeyContent.Value, life: RESPValue) -> KeyContent? {
@@ -87,10 +90,17 @@ struct KeyReader {
         }
     }
 
-    private func lastID() async throws -> StreamID {
-        let stream = try await link.ask("XINFO STREAM", key: key)
-        guard stream["groups"]?.int ?? 0 == 0 else { throw ImportRefusal(reason: "Syncline has no consumer groups") }
-        // In Syncline a stream exists only once it has had an entry.
-        return max(try StreamID(word: stream["last-generated-id"]?.words.first), StreamID(time: 0, sequence: 1))
+    /// Also gives the stream its last id.
+    private func readGroups(of entries: inout CollectionValue) async throws -> StreamGroups {
+        let stream: RESPValue
+        do { stream = try await link.ask("XINFO STREAM", key: key) } catch let refusal as ImportRefusal
+            where !isOriginal && ["UNSUPPORTED", "UPGRADEFIRST"].contains(refusal.code)
+        {
+            return StreamGroups()
+        }
+        // Without a group, a stream exists in Syncline only once it has had an entry.
+        let last = try StreamID(word: stream["last-generated-id"]?.words.first)
+        entries.apply(.lastID(max(last, StreamID(time: 0, sequence: 1))))
+        return try await StreamGroups(of: key, described: stream, having: entries, over: link)
     }
 }

@@ -18,9 +18,9 @@ struct KeyWriter {
                 let expiry = RedisWords(content.remaining.map { "PX \($0)" } ?? "")
                 try await link.send([RedisWords("SET", key: key) + [bytes] + expiry])
             }
-        case .collection(let collection) where !collection.isLarge:
+        case .collection where !content.isLarge:
             let building =
-                [RedisWords("MULTI"), RedisWords("DEL", key: key)] + collection.batches(building: key).joined()
+                [RedisWords("MULTI"), RedisWords("DEL", key: key)] + content.batches(building: key).joined()
             try await target.withLink { try await $0.send(building + [expiry(of: key), RedisWords("EXEC")]) }
         case .collection(let collection):
             Console.status("writing a large collection; Ctrl-C takes effect after it")
@@ -55,7 +55,7 @@ struct KeyWriter {
     private func build(_ collection: CollectionValue, as name: [UInt8], over link: ImportLink) async throws {
         do {
             try await link.ask("DEL", key: name)
-            for batch in collection.batches(building: name) { try await link.send(batch) }
+            for batch in content.batches(building: name) { try await link.send(batch) }
             try await requireWhole(collection, as: name, over: link)
             try await link.send([expiry(of: name)])
         } catch {

@@ -136,6 +136,7 @@ struct Node: Sendable {
         configuration.sessionTTL = settings.sessionTTL.milliseconds
         configuration.filter = ServiceFilter(served: settings.served) { administrator.members() }
         configuration.slowLog = services.slowLog
+        configuration.isUpgraded = { [unowned context] in context.isUpgraded }
         return RESPServer(
             configuration: configuration,
             identity: ServerIdentity(nodeName: settings.nodeID, version: SynclineVersion.current),

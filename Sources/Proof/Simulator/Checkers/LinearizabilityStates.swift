@@ -193,6 +193,7 @@ extension CacheRefusal {
     var isOfPlace: Bool {
         switch self {
         case .keyTooLong, .outOfMemory, .fenced, .tooDirty, .backingStoreDown, .answerTooLong, .operationTooLong,
+            .notHyperLogLog, .damagedHyperLogLog,
             .encrypted:
             true
         case .notInteger, .overflow, .notFloat, .notFinite, .tooLong, .wrongType: false

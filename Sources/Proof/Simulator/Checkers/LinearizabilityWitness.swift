@@ -258,7 +258,7 @@ extension CacheHistoryOperation {
         case .change(.set(let new, _, _, _)): new == value
         case .change(.append(let suffix)): value.suffix(suffix.count) == suffix[...]
         case .change(.add): StrictInteger.parse(value) != nil
-        case .change(.expire), .change(.addDecimal), .change(.setRange), .change(.bitField): true
+        case .change(.expire), .change(.addDecimal), .change(.setRange), .change(.bitField), .change(.raise): true
         }
     }
 }

@@ -49,7 +49,9 @@ struct BatchDrawer {
                 ["XRANGE", "-", "+"],
             ]
             + (showsTime ? [["PTTL"]] : [])
-        let words = scope.names.flatMap { name in reads.map { [$0[0], name] + $0.dropFirst() } }
+        let words = scope.names.flatMap { name in
+            reads.map { [$0[0], name] + $0.dropFirst() } + [["XINFO", "STREAM", name, "FULL"]]
+        }
         let steps = [scope.database, scope.otherDatabase].flatMap { database in
             words.compactMap { context.step($0, in: database, from: .multi) }
         }
@@ -61,6 +63,10 @@ struct BatchDrawer {
     /// As one row among so many, a flush would seldom meet a fault. The writes behind it show if it runs again.
     private mutating func flushOrRefill(of scope: CommandDrawer.Scope) -> [String]? {
         if exchange(&hasFlushed, with: false) { return ["MSET"] + scope.names.prefix(2).flatMap { [$0, "7"] } }
+        // Most commands of consumer groups fail without one.
+        if favourites.contains(where: { $0.syntax.contains("group") }), chance(in: 6) {
+            return ["XGROUP", "CREATE", commands.pick(scope.names), "g", "0", "MKSTREAM"]
+        }
         let name = forbidden.contains("FLUSHALL") || chance(in: 2) ? "FLUSHDB" : "FLUSHALL"
         hasFlushed = chance(in: isFaultUnderWay ? 12 : 100) && !forbidden.contains(name)
         return hasFlushed ? [name] : nil

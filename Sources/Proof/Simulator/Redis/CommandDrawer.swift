@@ -29,7 +29,10 @@ struct CommandDrawer {
         "value": ["7", "-2", "text", ""], "x": ["1.5", "-1"], "timeout": ["1", "0.01", "0.01"], "cursor": ["0"],
         "pattern": ["*", "*1"], "type": ["u8", "i5", "hash", "string"], "mode": ["WRAP", "SAT", "FAIL"],
         "min": ["-inf", "(1", "-", "[m1"], "max": ["+inf", "2", "+", "(m3"], "start": ["0", "1", "-2", "-"],
-        "end": ["-1", "2", "+"], "version": ["999999999"],
+        "end": ["-1", "2", "+"], "version": ["999999999"], "bit": ["0", "1"], "group": ["g"],
+        "consumer": ["c1", "c2"], "min-idle": ["0", "0", "100"], "longitude": ["13.36", "15.08"],
+        "latitude": ["38.11", "37.5"], "unit": ["km", "mi"], "radius": ["1", "200"], "width": ["400"],
+        "height": ["1", "400"],
     ]
 
     var random: SeededRandom
@@ -51,6 +54,7 @@ struct CommandDrawer {
             case "numkeys": words.append("\(forms.count { $0 == "key" })")
             case "field", "member", "element", "pivot": words.append("m\(isLarge ? serial : pick([0, 1, 2, 3, 4]))")
             case _ where form == "db" || words.last == "DB": words.append("\(scope.otherDatabase.number)")
+            case "id" where row.name == "XREADGROUP": words.append(pick([">", ">", "0"]))
             case _ where words.last == "BLOCK": words.append("10")
             case "seconds", "ms", "unix-seconds", "unix-ms":
                 let span =

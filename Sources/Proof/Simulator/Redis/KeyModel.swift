@@ -30,6 +30,13 @@ struct KeyModel {
             for one in writes { _ = write(one.key, one.operation) }
             return .written(.done, version: .zero)
         case .move(let move): return perform(move)
+        case .merge(let merge):
+            do throws(CacheRefusal) {
+                guard merge.sources.allSatisfy({ entries[$0]?.collection == nil }) else { throw .wrongType }
+                let outcome = try merge.outcome(of: merge.sources.map { entries[$0]?.value })
+                _ = write(merge.target, outcome.write)
+                return .written(outcome.answer, version: .zero)
+            } catch { return .failed(Problem(error)) }
         case .collections(let asked):
             places = asked.keys
             do { return .collected(try asked.program.run(on: &self), keys: asked.keys) } catch {

@@ -41,6 +41,8 @@ final class RedisUsers {
     private var clients: [ModelClient] = []
     private(set) lazy var channels = ChannelUsers(among: self)
     private lazy var tags = TagUser(among: self)
+    private(set) lazy var groups = GroupWorkers(among: self)
+    private lazy var events = EventUsers(among: self)
     var flushes = FlushRule()
     /// The commands that have not succeeded yet.
     private var unserved = FixedContext.dataCommands.map(\.name)
@@ -60,17 +62,20 @@ final class RedisUsers {
         for client in clients { client.act() }
         channels.publish()
         if world.swarm.hasSweeps { tags.begin() }
+        guard world.swarm.hasGroupsAndEvents else { return }
+        groups.begin()
+        events.write()
     }
 
     var whatIsMissing: String? {
         guard clients.allSatisfy(\.hasFinished) else { return "a Redis client cannot read its keys" }
-        return channels.whatIsMissing ?? tags.whatIsMissing
+        return channels.whatIsMissing ?? tags.whatIsMissing ?? events.whatIsMissing
     }
 
     var mayFlushAll: Bool {
         let swarm = world.swarm
         return clients.count == 1 && swarm.cache.clients == 0 && !swarm.hasApplication && !swarm.hasListWorkers
-            && swarm.faults.isEmpty
+            && !swarm.hasGroupsAndEvents && swarm.faults.isEmpty
     }
 
     /// Returns the most milliseconds by which the cluster's time may have gained on the world's.

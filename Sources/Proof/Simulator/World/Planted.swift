@@ -255,6 +255,7 @@ package struct PlantedBug: Sendable {
             seeds: 200,
             knownSeed: 47
         ),
+        PlantedBug(name: "delivery-not-pending", scenario: "groups-and-events", checker: .cacheDurability, seeds: 20),
         PlantedBug(name: "members-are-no-condition", scenario: "collections", checker: .commitOrder, seeds: 20),
         PlantedBug(name: "flush-runs-again", scenario: "mix", checker: .exactlyOnce, seeds: 200, knownSeed: 2),
         PlantedBug(

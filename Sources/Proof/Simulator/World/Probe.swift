@@ -31,6 +31,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case commitAbandoned, commitOutcomeTold, commitRepeated, commitAmbushed, commitFlushed, commitWithoutRedis
     case commitNeedsUpgrade, redisFetched, convoyShared, convoyRidden, homePeeked, scriptOnLines, shareConfirmed
     case draftAtHome, draftLost, popWaited, popAbandoned, everyCommandServed, doubtResolved, subscriberClosed
+    case groupWaited, entryClaimed, eventHeard
     case tagRemoved, pieceFollowed, slotMoved, rangeInPieces, commitRedirected, writersFollowed
     case copyChanged
     case principalChanged, principalsRead

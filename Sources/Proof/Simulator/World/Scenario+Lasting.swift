@@ -78,7 +78,13 @@ extension Scenario {
         steady("commands", "clients with a model send all of Redis' commands, in calm or under short faults") {
             $0.sendAllCommands(&$1)
         },
-        steady("commands-in-pieces", "the same, and transactions go in tiny pieces") { swarm, random in
+        steady("groups-and-events", "the same, beside a consumer group and subscribers of keyspace events") {
+            swarm,
+            random in
+            swarm.sendAllCommands(&random)
+            swarm.hasGroupsAndEvents = true
+        },
+        steady("commands-in-pieces", "the commands, and transactions go in tiny pieces") { swarm, random in
             swarm.sendAllCommands(&random)
             swarm.useTinyPieces(&random)
         },

@@ -28,6 +28,7 @@ extension Simulation {
                 checkFinalStates()
                 sqsUsers?.checkNoneIsLost()
                 listWorkers?.checkNoneIsLost()
+                redisUsers?.groups.checkNoneIsLost()
                 checkFinalCache()
                 checkFinalPlacement()
                 checkSpread(isAtRest: true)

@@ -57,6 +57,7 @@ package struct Swarm: Sendable {
     /// Whether `SQSUsers` use the queues. `SQSRules` then take the place of the model of native queues.
     var hasSQSUsers = false
     var hasListWorkers = false
+    var hasGroupsAndEvents = false
     var hasStoreUser = false
     var hasKeyCounter = false
     /// The time for which it keeps to one node, or nil if it takes any for each round.

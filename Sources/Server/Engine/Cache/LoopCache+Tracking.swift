@@ -36,7 +36,7 @@ extension LoopCache {
         cache.followed.withLock { followed in
             followed[number] = own
             let all = PrefixSubscription.covering(followed.values.flatMap { $0 })
-            for stripe in stripes { stripe.requestor.withLock { $0.subscriber.want(all) } }
+            for stripe in stripes { stripe.requestor.withLock { $0.subscriber.want(all, withCauses: hasPieces) } }
         }
         restsUntil = .zero
     }
@@ -50,14 +50,15 @@ extension LoopCache {
         if isReady { for waiter in exchange(&subscribing, with: []) { waiter.ready() } }
     }
 
-    func tellOfWrite(_ key: CacheKey) { tellTrackers([.key(key), .change(key)]) }
+    func tellOfWrite(_ key: CacheKey) { tellTrackers([.key(key), .change(ChangedKey(key))]) }
 
     func tellTrackers(_ effects: RequestorEffects, of stripe: CacheStripe) {
         var news: [TrackerTable.Departure] = effects.isCleared ? [.shard(stripe.shard)] : []
         if effects.hasMissedChanges { news.append(.unknownChanges) }
+        if effects.hasFirstReport { news.append(.firstReport) }
         news += effects.departed.map { .key($0) } + effects.changed.map { .change($0) }
         if !effects.departed.isEmpty, !stripe.requestor.withLock({ $0.subscriber.isFed }) {
-            news += effects.departed.map { .change($0) }
+            news += effects.departed.map { .change(ChangedKey($0)) }
         }
         if !news.isEmpty { tellTrackers(news) }
     }
@@ -71,11 +72,12 @@ extension LoopCache {
 
     func tellOwnTrackers(_ departure: TrackerTable.Departure) {
         for (tracker, keys) in tracking.take(departure, slotsOf: routes.slots(seenAt:)) {
-            guard let keys else {
-                tracker.invalidateAll()
-                continue
+            switch (departure, keys) {
+            case (.change(let change), _): tracker.note(change)
+            case (.firstReport, _): tracker.noteFirstReport()
+            case (_, nil): tracker.invalidateAll()
+            case (_, let keys?): for key in keys { tracker.invalidate(key) }
             }
-            for key in keys { tracker.invalidate(key) }
         }
     }
 }

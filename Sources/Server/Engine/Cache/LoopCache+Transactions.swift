@@ -21,8 +21,8 @@ extension LoopCache {
         for step in commit.steps {
             for operation in step.operations where operation.needsCollectionLevel {
                 refusal = refusal ?? obstacle(to: operation)
-                // The key's further operations have no other obstacle.
-                if operation.isOfCollection { break }
+                // At the newest level, the key's further operations have no other obstacle.
+                if operation.isOfCollection, hasPieces { break }
             }
         }
         if let refusal {

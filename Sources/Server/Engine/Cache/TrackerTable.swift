@@ -9,7 +9,7 @@ struct TrackerTable {
     enum Departure: Sendable {
         case key(CacheKey)
         /// A change that concerns those who follow prefixes, or changes that they may have missed.
-        case change(CacheKey), unknownChanges
+        case change(ChangedKey), unknownChanges, firstReport
         /// The shard's home has moved, or begins anew.
         case shard(ShardID)
         /// The node's lease is lost.
@@ -58,10 +58,10 @@ struct TrackerTable {
             let told = keys[slot(of: key)].removeValue(forKey: key) ?? []
             for tracker in told { keysOf[ObjectIdentifier(tracker)]?.remove(key) }
             return told.map { ($0, [key]) }
-        case .change(let key):
-            let name = key.name
-            return prefixes.filter { name.starts(with: $0.prefix) }.map { ($0.tracker, [key]) }
-        case .unknownChanges: return watchers
+        case .change(let change):
+            let name = change.key.name
+            return prefixes.filter { name.starts(with: $0.prefix) }.map { ($0.tracker, [change.key]) }
+        case .unknownChanges, .firstReport: return watchers
         case .shard(let shard): return slotsOf(shard).flatMap { take(slot: $0) } + watchers
         case .everything:
             let told = known.values.filter { keysOf[ObjectIdentifier($0)]?.isEmpty == false }

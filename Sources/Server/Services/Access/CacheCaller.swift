@@ -237,5 +237,18 @@ package final class CacheCaller {
         port.track(prefixes: prefixes, tracker, ready: ready)
     }
 
+    /// Why there can be no keyspace events, if there cannot.
+    package var lackOfKeyEvents: Problem? {
+        if let lack = port.lackOfUpgrade(for: "keyspace events") { return Problem(lack) }
+        // Only Redis knows when the keys expire that are left to it.
+        let text = "Syncline has no keyspace events while Redis is its backing store"
+        return port.lackOfCollections.map { _ in Problem(.unsupported, text) }
+    }
+
+    /// It needs no grant, so the tracker must pass on only what the caller `mayRead`.
+    func followChanges(under prefixes: [[UInt8]], _ tracker: any CacheTracker, ready: @escaping () -> Void) {
+        port.track(prefixes: prefixes, tracker, ready: ready)
+    }
+
     package func untrack(_ tracker: any CacheTracker) { port.untrack(tracker) }
 }

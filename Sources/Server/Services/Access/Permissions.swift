@@ -21,7 +21,7 @@ extension Permission {
         .cache(login.may(.cache(.write, .some, in: database)) ? .write : .read, .some, in: database)
     }
 
-    static func cache(_ verb: Verb, _ extent: Extent, in database: CacheDatabase) -> Permission {
+    package static func cache(_ verb: Verb, _ extent: Extent, in database: CacheDatabase) -> Permission {
         Permission(verb, .cache, [], extent, database: database.number)
     }
 
@@ -138,6 +138,7 @@ extension CacheRequest {
             operation.permissions(key) + (options.lock.map { [.lock(.read, $0.namespace, $0.name)] } ?? [])
         case .writeMany(let writes), .setAll(let writes, _): writes.flatMap { $0.operation.permissions($0.key) }
         case .move(let move): [.cache(.read, move.source)] + writtenKeys.map { .cache(.write, $0) }
+        case .merge(let merge): merge.sources.map { .cache(.read, $0) } + [.cache(.write, merge.target)]
         case .script(let call): [.someKey(login, in: call.database)]
         case .replicate(let database): [.someKey(login, in: database)]
         case .transaction(let transaction): transaction.permissions(of: login)
@@ -145,7 +146,7 @@ extension CacheRequest {
         case .collections(let request):
             request.sources.map { .cache(.read, $0) } + writtenKeys.map { .cache(.write, $0) }
         case .publish(let message): [Permission(.write, .channel, message.channel)]
-        case .subscriptions(.subscribers(let channels)): channels.map { Permission(.read, .channel, $0) }
+        case .subscriptions(.subscribers(let channels, _)): channels.map { Permission(.read, .channel, $0) }
         case .subscriptions: [Permission(.read, .channel, [], .some)]
         case .scan(let scan): [.cache(.read, .some, in: scan.database)]
         case .keys(_, let database), .randomKey(let database): [.cache(.read, .some, in: database)]

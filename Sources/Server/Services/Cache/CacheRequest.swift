@@ -15,9 +15,10 @@ package enum CacheRequest: Sendable, Equatable {
     case write(CacheKey, CacheOperation, CacheWriteOptions)
     /// Each write is carried out by itself, and writes to one key keep this order.
     case writeMany([KeyWrite])
-    /// The first of four cases that are answered with `transacted`. All but `transaction` have one result there.
+    /// The first of five cases that are answered with `transacted`. All but `transaction` have one result there.
     case setAll([KeyWrite], onlyIfNew: Bool)
     indirect case move(CacheMove)
+    indirect case merge(StringMerge)
     indirect case script(ScriptCall)
     indirect case transaction(RequestTransaction)
     case scan(CacheScan)
@@ -48,7 +49,7 @@ package enum CacheRequest: Sendable, Equatable {
         // Only the writes that go through a key's line keep their order there.
         case .write(_, let operation, _): operation.needsPieces
         case .collections(let request): request.loneRead == nil
-        case .move, .script, .transaction, .subscriptions: true
+        case .move, .merge, .script, .transaction, .subscriptions: true
         case .scan, .keys, .randomKey, .count, .removeAll, .clear, .replicate, .inspect, .statistics, .flush, .evict,
             .reseal:
             true
@@ -83,6 +84,7 @@ package enum CacheRequest: Sendable, Equatable {
         case .write(let key, _, _): [key]
         case .writeMany(let writes), .setAll(let writes, _): writes.map(\.key)
         case .move(let move): move.keepsSource ? [move.target] : [move.source, move.target]
+        case .merge(let merge): [merge.target]
         case .collections(let request): request.writtenKeys
         case .script(let call): call.isReadOnly ? [] : call.declaredKeys
         case .transaction(let transaction): transaction.requests.flatMap(\.writtenKeys)
@@ -137,7 +139,7 @@ package enum CacheResult: Sendable, Equatable {
     /// What a `CollectionProgram` has returned for these keys.
     case collected([CollectionAnswer], keys: [CacheKey])
     /// A message on this channel, which leaves when its transaction has committed.
-    case announced(channel: [UInt8])
+    case announced(Topic)
     indirect case transacted(CacheTransacted)
     /// The results of a transaction and of as many of `ScriptHost.riders` as have shared its commit.
     case convoyed([CacheResult])

@@ -66,7 +66,8 @@ package final class CacheService {
             }
         case .watch(let keys): ReadBatch(self, keys, completion).begin()
         case .setAll(let writes, onlyIfNew: false): setAll(writes, completion)
-        case .setAll, .move, .script: run(RequestTransaction(requests: [request]), host, isUse: isUse, completion)
+        case .setAll, .move, .merge, .script:
+            run(RequestTransaction(requests: [request]), host, isUse: isUse, completion)
         case .transaction(let transaction): run(transaction, host, isUse: isUse, completion)
         case .writeMany(let writes): CacheWriteBatch(writes, self, completion).begin()
         case .scan(let scan): page(scan, isShown, completion)
@@ -76,6 +77,10 @@ package final class CacheService {
             hub.publish(message, on: loop, completion: completion)
         case .subscriptions(let question):
             guard let host, let hub = host.channels else { return completion(.failed(.unanswered)) }
+            if question.isOfNewLevel, let lack = port.lackOfUpgrade(for: "sharded channels") {
+                guard case .receivers(let topic) = question else { return completion(.failed(Problem(lack))) }
+                return completion(.count(UInt64(hub.receivers(of: topic))))
+            }
             hub.ask(question, for: host.accessContext.login, on: loop, completion: completion)
         case .keys(let pattern, let database): KeyWalk(self, database, KeyFilter(pattern, isShown), completion).next(0)
         case .randomKey(let database): anyKey(CacheScan(cursor: port.randomCursor(), in: database), isShown, completion)

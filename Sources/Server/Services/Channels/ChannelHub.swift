@@ -126,15 +126,15 @@ package final class ChannelHub: Sendable {
     }
 
     /// Returns how many receivers a message has at this node.
-    package func receivers(of channel: [UInt8]) -> Int {
+    package func receivers(of channel: Topic) -> Int {
         state.withLock { $0.table.visitReceivers(of: channel) { _, _ in } }
     }
 
     /// Returns the most comparisons that it takes to find those receivers.
-    package func steps(toMatch channel: [UInt8]) -> Int { state.withLock { $0.table.steps(toMatch: channel) } }
+    package func steps(toMatch channel: Topic) -> Int { state.withLock { $0.table.steps(toMatch: channel.name) } }
 
     private func deliver(_ message: ChannelMessage, in state: inout State) -> ChannelReport {
-        let count = state.table.visitReceivers(of: message.channel) { $0.post((message, $1)) }
+        let count = state.table.visitReceivers(of: message.topic) { $0.post((message, $1)) }
         metrics.delivered.increment(by: count)
         state.steps += state.table.steps(toMatch: message.channel)
         if state.steps >= KeyFilter.steps, !state.isResting, let subscriber = state.table.anyPatternSubscriber {
@@ -197,7 +197,8 @@ package final class ChannelHub: Sendable {
         case .patterns: return .count(UInt64(names.count))
         case .channels:
             return .scripted(.array(names.filter { login.may(Permission(.read, .channel, $0)) }.map { .bulk($0) }))
-        case .subscribers(let channels):
+        case .receivers: return .count(UInt64(clamping: report.counts[0]))
+        case .subscribers(let channels, _):
             return .scripted(.array(zip(channels, report.counts).flatMap { [.bulk($0), .integer(Int64($1))] }))
         }
     }

@@ -4,31 +4,50 @@ package import SynclinePrimitives
 package struct ChannelMessage: Sendable, Equatable {
     package let channel: [UInt8]
     package let payload: [UInt8]
+    package let isSharded: Bool
 
-    package init(channel: [UInt8], payload: [UInt8]) {
+    package init(channel: [UInt8], payload: [UInt8], isSharded: Bool = false) {
+        self.isSharded = isSharded
         self.channel = channel
         self.payload = payload
     }
 
     package var bytes: Int { channel.count + payload.count + 64 }
+    package var topic: Topic { Topic(channel, isSharded ? .shardChannel : .channel) }
 }
 
 /// What PUBSUB asks of every node.
 package enum ChannelQuestion: Sendable, Equatable {
-    case channels(KeyPattern)
-    case subscribers([[UInt8]])
+    case channels(KeyPattern, areSharded: Bool = false)
+    case subscribers([[UInt8]], areSharded: Bool = false)
     case patterns
+    /// The number that PUBLISH would return.
+    case receivers(Topic)
+
+    /// Whether only nodes of feature level 7 understand it.
+    var isOfNewLevel: Bool {
+        switch self {
+        case .channels(_, let areSharded), .subscribers(_, let areSharded): areSharded
+        case .patterns: false
+        case .receivers: true
+        }
+    }
 }
 
 /// A channel or a pattern of channels.
 package struct Topic: Sendable, Hashable {
-    package let name: [UInt8]
-    package let isPattern: Bool
+    /// Every node has all sharded channels. They differ from the others only in having names of their own.
+    package enum Kind: UInt8, ByteCodable, Sendable { case channel, pattern, shardChannel }
 
-    package init(_ name: [UInt8], isPattern: Bool = false) {
+    package let name: [UInt8]
+    package let kind: Kind
+
+    package init(_ name: [UInt8], _ kind: Kind = .channel) {
         self.name = name
-        self.isPattern = isPattern
+        self.kind = kind
     }
+
+    package var isPattern: Bool { kind == .pattern }
 }
 
 package enum ChannelLimits {
@@ -75,9 +94,12 @@ enum ChannelNote: ByteCodable {
         switch self {
         case .greeting(let origin, let published): writer.put(Byte(1), origin, published)
         case .message(let ticket, let number, let message):
-            writer.put(Byte(2), ticket, number, Blob(message.channel), Blob(message.payload))
-        case .question(let ticket, .channels(let pattern)): writer.put(Byte(3), ticket, Blob(pattern.bytes))
-        case .question(let ticket, .subscribers(let channels)): writer.put(Byte(4), ticket, channels.map(Blob.init))
+            writer.put(Byte(message.isSharded ? 7 : 2), ticket, number, Blob(message.channel), Blob(message.payload))
+        case .question(let ticket, .channels(let pattern, let areSharded)):
+            writer.put(Byte(areSharded ? 8 : 3), ticket, Blob(pattern.bytes))
+        case .question(let ticket, .subscribers(let channels, let areSharded)):
+            writer.put(Byte(areSharded ? 9 : 4), ticket, channels.map(Blob.init))
+        case .question(let ticket, .receivers(let topic)): writer.put(Byte(10), ticket, Blob(topic.name), topic.kind)
         case .question(let ticket, .patterns): writer.put(Byte(5), ticket)
         case .report(let ticket, let bytes, let report):
             writer.put(Byte(6), ticket, UInt64(bytes), report.counts, report.names?.map(Blob.init))
@@ -85,16 +107,19 @@ enum ChannelNote: ByteCodable {
     }
 
     init(decoding reader: inout ByteReader) throws(DecodingError) {
-        switch try reader.u8() {
+        let tag = try reader.u8()
+        switch tag {
         case 1: self = try .greeting(origin: reader.read(), published: reader.read())
-        case 2:
+        case 2, 7:
             self = try .message(
                 ticket: reader.read(),
                 number: reader.read(),
-                ChannelMessage(channel: reader.channel(), payload: reader.blob())
+                ChannelMessage(channel: reader.channel(), payload: reader.blob(), isSharded: tag == 7)
             )
-        case 3: self = try .question(ticket: reader.read(), .channels(KeyPattern(reader.channel())))
-        case 4: self = try .question(ticket: reader.read(), .subscribers(reader.channels()))
+        case 3, 8:
+            self = try .question(ticket: reader.read(), .channels(KeyPattern(reader.channel()), areSharded: tag == 8))
+        case 4, 9: self = try .question(ticket: reader.read(), .subscribers(reader.channels(), areSharded: tag == 9))
+        case 10: self = try .question(ticket: reader.read(), .receivers(Topic(reader.channel(), reader.read())))
         case 5: self = try .question(ticket: reader.read(), .patterns)
         case 6:
             self = try .report(
@@ -102,7 +127,7 @@ enum ChannelNote: ByteCodable {
                 bytes: reader.count(limit: .max, "note"),
                 ChannelReport(counts: reader.read(), names: reader.bool() ? reader.channels() : nil)
             )
-        case let tag: throw .unknownTag(what: "note about channels", value: UInt64(tag))
+        default: throw .unknownTag(what: "note about channels", value: UInt64(tag))
         }
     }
 }
@@ -126,6 +151,6 @@ extension Topic {
 
     /// Whether only the node itself publishes on it.
     package var isOfNode: Bool {
-        !isPattern && (name.elementsEqual(Self.invalidations.utf8) || name.elementsEqual(Self.failovers.utf8))
+        kind == .channel && (name.elementsEqual(Self.invalidations.utf8) || name.elementsEqual(Self.failovers.utf8))
     }
 }

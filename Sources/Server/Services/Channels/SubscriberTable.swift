@@ -38,7 +38,7 @@ package final class Subscriber: Sendable {
     }
 
     /// Nil stands for lost messages, after which nothing is delivered.
-    func post(_ delivery: Delivery?) {
+    package func post(_ delivery: Delivery?) {
         let isFirst = inbox.withLock { inbox in
             guard !inbox.hasLoss else { return false }
             let wasEmpty = inbox.deliveries.isEmpty
@@ -63,7 +63,7 @@ package final class Subscriber: Sendable {
 
 /// The subscriptions of one node.
 struct SubscriberTable {
-    private typealias Table = [[UInt8]: [ObjectIdentifier: Subscriber]]
+    private typealias Table = [Topic: [ObjectIdentifier: Subscriber]]
 
     /// The patterns of one principal, each with the number of its subscribers.
     private struct Account {
@@ -87,11 +87,11 @@ struct SubscriberTable {
     /// - Precondition: The subscriber does not have the topic yet.
     mutating func add(_ subscriber: Subscriber, to topic: Topic) throws(Problem) {
         guard topic.isPattern else {
-            return channels[topic.name, default: [:]][ObjectIdentifier(subscriber)] = subscriber
+            return channels[topic, default: [:]][ObjectIdentifier(subscriber)] = subscriber
         }
         let principal = subscriber.login.name
         let own = accounts[principal]?.patterns[topic.name] == nil ? topic.weight : 0
-        let common = patterns[topic.name] == nil ? topic.weight : 0
+        let common = patterns[topic] == nil ? topic.weight : 0
         guard own + (accounts[principal]?.weight ?? 0) <= ChannelLimits.patternWeight else {
             throw .tooManyPatterns(of: "a principal", limit: ChannelLimits.patternWeight)
         }
@@ -101,15 +101,15 @@ struct SubscriberTable {
         accounts[principal, default: Account()].weight += own
         accounts[principal]?.patterns[topic.name, default: 0] += 1
         patternWeight += common
-        patterns[topic.name, default: [:]][ObjectIdentifier(subscriber)] = subscriber
+        patterns[topic, default: [:]][ObjectIdentifier(subscriber)] = subscriber
     }
 
     mutating func remove(_ subscriber: Subscriber, from topic: Topic) {
         /// Returns whether it was the last.
         func leave(_ table: inout Table) -> Bool {
-            table[topic.name]?[ObjectIdentifier(subscriber)] = nil
-            guard table[topic.name]?.isEmpty == true else { return false }
-            table.removeAndShrink(topic.name)
+            table[topic]?[ObjectIdentifier(subscriber)] = nil
+            guard table[topic]?.isEmpty == true else { return false }
+            table.removeAndShrink(topic)
             return true
         }
         guard topic.isPattern else { return _ = leave(&channels) }
@@ -123,8 +123,8 @@ struct SubscriberTable {
     }
 
     /// Shows each subscriber that may read the channel, with its pattern, and returns their number.
-    func visitReceivers(of channel: [UInt8], _ body: (Subscriber, [UInt8]?) -> Void) -> Int {
-        let permission = Permission(.read, .channel, channel)
+    func visitReceivers(of channel: Topic, _ body: (Subscriber, [UInt8]?) -> Void) -> Int {
+        let permission = Permission(.read, .channel, channel.name)
         var count = 0
         func visit(_ subscribers: Table.Value, by pattern: [UInt8]?) {
             for subscriber in subscribers.values where subscriber.login.may(permission) {
@@ -133,8 +133,9 @@ struct SubscriberTable {
             }
         }
         visit(channels[channel] ?? [:], by: nil)
-        for (pattern, subscribers) in patterns where KeyPattern(pattern).matches(channel) {
-            visit(subscribers, by: pattern)
+        guard channel.kind == .channel else { return count }
+        for (pattern, subscribers) in patterns where KeyPattern(pattern.name).matches(channel.name) {
+            visit(subscribers, by: pattern.name)
         }
         return count
     }
@@ -148,11 +149,15 @@ struct SubscriberTable {
     func answer(_ question: ChannelQuestion) -> ChannelReport {
         var names: [[UInt8]] = []
         switch question {
-        case .subscribers(let asked): return ChannelReport(counts: asked.map { channels[$0]?.count ?? 0 })
-        case .patterns: names = Array(patterns.keys)
-        case .channels(let pattern):
+        case .subscribers(let asked, let areSharded):
+            return ChannelReport(
+                counts: asked.map { channels[Topic($0, areSharded ? .shardChannel : .channel)]?.count ?? 0 }
+            )
+        case .receivers(let topic): return ChannelReport(counts: [visitReceivers(of: topic) { _, _ in }])
+        case .patterns: names = patterns.keys.map(\.name)
+        case .channels(let pattern, let areSharded):
             var steps = 16 * KeyFilter.steps
-            for name in channels.keys {
+            for name in channels.keys.lazy.filter({ ($0.kind == .shardChannel) == areSharded }).map(\.name) {
                 steps -= name.count * pattern.bytes.count
                 guard steps >= 0 else { return ChannelReport(names: nil) }
                 if pattern.matches(name) { names.append(name) }

@@ -34,7 +34,7 @@ package struct CollectionRequest: Sendable, Equatable {
     var sources: [CacheKey] {
         switch program {
         case .each, .popFirst: keys
-        case .moveElement, .moveMember: [keys[0]]
+        case .moveElement, .moveMember, .search: [keys[0]]
         case .combine(let combination): keys.dropLast(combination.goal == .store ? 1 : 0)
         }
     }
@@ -104,6 +104,14 @@ extension CacheService {
     ) {
         if case .popFirst(let pop) = request.program {
             return popFirst(of: request.keys, by: pop, for: host, began: loop.now, completion: completion)
+        }
+        if request.keys.count == 1, case .each(let operations) = request.program, operations[0].isWrite {
+            return write(request.keys[0], .collection(operations[0]), CacheWriteOptions()) { written in
+                guard case .answered(.collection(let answer, _), _) = written else {
+                    return completion(CacheResult(written))
+                }
+                completion(.collected([answer], keys: request.keys))
+            }
         }
         let transact = {
             self.run(RequestTransaction(requests: [.collections(request)]), host, isUse: isUse, completion)

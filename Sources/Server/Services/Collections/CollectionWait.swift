@@ -59,6 +59,11 @@ package final class CollectionWait {
         }
     }
 
+    /// The consumer group for which it reads, if any.
+    var group: [UInt8]? {
+        if case .each(let reads) = request.program, case .group(let name, _) = reads[0].action { name } else { nil }
+    }
+
     func begin() {
         do {
             let bytes = request.keys.reduce(0) { $0 + $1.bytes.count + Self.keyBytes }
@@ -130,7 +135,7 @@ package final class CollectionWait {
     private func take(at position: Int) {
         let key = keys[position]
         guard case .popFirst(let pop) = request.program else {
-            return service.perform(request, by: host, isUse: true) { [self] result in
+            return service.perform(timely, by: host, isUse: true) { [self] result in
                 let answered = if case .transacted(let done) = result { done.results[0] } else { result }
                 guard case .collected(let answers, _) = answered else { return end(answered) }
                 let hasFound = answers.contains(where: \.endsWait)
@@ -152,6 +157,17 @@ package final class CollectionWait {
             service.port.putBack(popped)
             sleep()
         }
+    }
+
+    /// The request as it would be made now, so that a delivery does not seem idle for as long as it was waited for.
+    private var timely: CollectionRequest {
+        guard group != nil, case .each(let reads) = request.program else { return request }
+        let waited = Instant(service.loop.now).since(Instant(began)).milliseconds
+        let later = reads.map { read in
+            guard case .group(let name, let action) = read.action else { return read }
+            return CollectionOperation(.stream, .group(name, action.delayed(by: waited)))
+        }
+        return CollectionRequest(keys: request.keys, program: .each(later))
     }
 
     /// XREAD's `$` stands for the last id at its first look.

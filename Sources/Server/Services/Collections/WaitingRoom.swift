@@ -109,11 +109,20 @@ final class WaitingRoom {
     }
 
     private func wake(_ watch: Watch, for read: CacheRead) {
-        guard let collection = read.collection else { return }
-        let suited = watch.waiters.lazy.map(\.value).filter { $0.type == collection.type }
-        // Readers of a stream take nothing from each other.
-        for waiter in Array(suited.prefix(collection.type == .stream ? .max : collection.count)) {
-            waiter.wake(for: watch.key, at: read.version)
+        let collection = read.collection
+        var groups: Set<[UInt8]> = []
+        let suited = watch.waiters.lazy.map(\.value).filter { waiter in
+            // One consumer of each group looks, also when the stream has gone, and the next when that one has left.
+            waiter.group.map { groups.insert($0).inserted } ?? (waiter.type == collection?.type)
         }
+        // Other readers of a stream take nothing from each other.
+        var left = collection.flatMap { $0.type == .stream ? nil : $0.count } ?? .max
+        var woken: [CollectionWait] = []
+        for waiter in suited {
+            woken.append(waiter)
+            left -= 1
+            if left == 0 { break }
+        }
+        for waiter in woken { waiter.wake(for: watch.key, at: read.version) }
     }
 }

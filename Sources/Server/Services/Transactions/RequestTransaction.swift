@@ -26,7 +26,7 @@ extension CacheRequest {
     /// Whether a transaction can stand in for it. Only a lone pop is put back when its outcome comes too late.
     package var mayRide: Bool {
         switch self {
-        case .read, .readMany, .writeMany, .setAll, .move: true
+        case .read, .readMany, .writeMany, .setAll, .move, .merge: true
         case .write: !hasWriteOptions && !isPop && !isAboutAll
         case .collections(let request): request.timeout == nil && !isPop
         default: false

@@ -301,13 +301,14 @@ package struct TransactionOverlay {
             if !isRefused { for one in writes { _ = write(one.key, one.operation) } }
             return .written(isRefused ? .notDone : .done, version: .zero)
         case .move(let move): return perform(move)
+        case .merge(let merge): return perform(merge)
         case .collections(let asked): return perform(asked)
         case .publish(let message):
             messages.append(message)
             hasPublished = true
             bytes += message.bytes
             hasBeenWritten = true
-            return .announced(channel: message.channel)
+            return .announced(message.topic)
         default: return .failed(Problem(.invalid, "this request cannot be a part of a transaction"))
         }
     }
@@ -348,6 +349,16 @@ package struct TransactionOverlay {
             _ = write(move.source, .remove(condition: .always, wantsOld: false))
         }
         return Self.result(written)
+    }
+
+    private mutating func perform(_ merge: StringMerge) -> CacheResult {
+        let sources = merge.sources.map { look($0) }
+        do throws(CacheRefusal) {
+            guard sources.allSatisfy({ $0.collection == nil }) else { throw .wrongType }
+            let outcome = try merge.outcome(of: sources.map(\.value))
+            if case .refused(let refusal) = write(merge.target, outcome.write).answer { throw refusal }
+            return .written(outcome.answer, version: .zero)
+        } catch { return .failed(Problem(error)) }
     }
 
     private static func result(_ written: CacheWritten) -> CacheResult {

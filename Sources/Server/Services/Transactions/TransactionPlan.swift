@@ -148,6 +148,7 @@ extension CacheRequest {
         case .writeMany(let writes): writes.filter(\.operation.needsCurrent).map(\.key)
         case .setAll(let writes, let onlyIfNew): onlyIfNew ? writes.map(\.key) : []
         case .move(let move): move.replacesTarget ? [move.source] : [move.source, move.target]
+        case .merge(let merge): merge.sources + [merge.target]
         case .collections(let request): request.keys
         default: readKeys
         }
