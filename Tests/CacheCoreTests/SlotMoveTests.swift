@@ -308,6 +308,39 @@ struct SlotMoveTests {
         }
         #expect(lone.state.slots?.leaving == leaving)
     }
+
+    @Test("it takes no keys of a slot back before it has given up its outdated ones, for which it asks nobody")
+    mutating func wentBackBeforeReturn() throws {
+        let own = ShardID(1)
+        let away = SlotPlace(slot: 1).moving(to: .system).reaching(SlotPlace.end)
+        let piece = SlotPiece(place: away.moving(to: own), end: SlotPlace.end, slots: 2, isLast: true)
+        for key in Self.keys where !leaving.contains(key) { target.set(key) }
+        #expect(target.apply(.slot(.take(piece))) == .slot(.later))
+
+        var layout = KeyLayout(slots: 2)
+        layout.learn(piece.place)
+        var lone = LoneHome()
+        lone.state = target.state
+        lone.home.follow(map: layout, as: own)
+        for _ in 0..<8 {
+            lone.step { [state = lone.state] in $0.moveSlot(of: state, $1, into: &$2) }
+            lone.settle()
+            lone.step { [slots = lone.state.slots] in $0.follow(slots, $1, into: &$2) }
+            let view = lone.home.view
+            lone.step { $0.confirmed($0.ticket, $1, into: &$2) }
+            lone.step {
+                $0.receive(
+                    LoneHome.member,
+                    .synchronised(view: view, policies: $1.store.policies.digest),
+                    $1,
+                    into: &$2
+                )
+            }
+        }
+        #expect(lone.state.slots?.layout.places[1] == away && lone.state.store.count == 0)
+        target.state = lone.state
+        #expect(target.apply(.slot(.take(piece))) == .slot(.taken))
+    }
 }
 
 @Suite("A loop's routes to keys that move")

@@ -62,17 +62,27 @@ extension CacheHome {
         wanted = mapped.flatMap(entry(towards:))
     }
 
-    /// The map is more than a beginning ahead only if the disks of the shard were put back to an earlier time. The keys
-    /// of a slot that had arrived are lost then, but somebody has to serve it.
+    /// The map is more than a beginning ahead only if the disks of the shard were put back to an earlier time. The shard
+    /// catches up first, so that each slot has one owner again. The keys of a slot that it has to claim are lost.
     private func entry(towards mapped: ShardSlots) -> SlotCommand? {
         let count = mapped.layout.places.count
         let present = slots ?? ShardSlots(own: mapped.own, layout: KeyLayout(slots: count))
-        let beginnings = mapped.layout.places.map { $0.reaching(0) }
-        if let place = beginnings.first(where: present.mayBegin) { return .begin(place, slots: count) }
-        let lacking = zip(mapped.layout.places.map(\.lastRest), present.layout.places).first { place, known in
-            place.target == mapped.own && place.isAhead(of: known)
+        for (rest, known) in zip(mapped.layout.places.map(\.lastRest), present.layout.places)
+        where rest.isAhead(of: known) {
+            if rest.target == mapped.own { return .claim(rest, slots: count) }
+            guard known.target == mapped.own else { continue }
+            return known.isMoving
+                ? .claim(known.reaching(SlotPlace.end), slots: count)
+                : .begin(known.moving(to: rest.target), slots: count)
         }
-        return lacking.map { .take(SlotPiece(place: $0.0.reaching(0), end: SlotPlace.end, slots: count, isLast: true)) }
+        return mapped.layout.places.map { $0.reaching(0) }.first(where: present.mayBegin).map {
+            .begin($0, slots: count)
+        }
+    }
+
+    /// Whether the map has seen the end of this move, so that no target waits for the keys that are left.
+    private func isOver(_ place: SlotPlace) -> Bool {
+        mapped.map { $0.layout.places[place.slot].lastRest.move >= place.move } ?? false
     }
 
     /// Keeps the next range open for a while. The entries of a flush should all come between the same two ranges.
@@ -89,12 +99,17 @@ extension CacheHome {
             return
         }
         guard let slots, let place = slots.leaving else { return wanted.map { log($0, &effects) } ?? () }
+        if let end = slots.closedEnd, isOver(place) { return give(upTo: place.reaching(end), &effects) }
         if slots.closedEnd != nil { return sendPiece(of: state, to: place.target, context, &effects) }
         if mover.draining != nil { return closeIfDrained(place, slots, context, &effects) }
         guard phase == .active, context.now >= mover.pausesUntil, !hasLargeTransaction(context) else { return }
         guard mover.clearedFor?.reaching(0) == place.reaching(0) || PlantedSlotBug.linesOutliveMove.isPlanted else {
             if hasLease(context.now) { rest() }
             return
+        }
+        if isOver(place) {
+            mover.draining = (SlotPlace.end, context.now)
+            return closeIfDrained(place, slots, context, &effects)
         }
         if mover.copies.first?.first.place != place { mover.copies = [] }
         if mover.copies.first?.isWorthGoingOn(with: configuration.range) == true,
@@ -229,14 +244,18 @@ extension CacheHome {
         case .taken:
             mover.range = nil
             mover.copies = []
-            guard let first = sent?.first else { return }
-            mover.copyAttempts = 0
-            log(.give(first.place.reaching(first.end)), &effects)
+            if let first = sent?.first { give(upTo: first.place.reaching(first.end), &effects) }
         case .later, nil:
             mover.range = answer == nil ? sent : nil
             if answer != nil, mover.hasSentPiece { mover.copies = [] }
             mover.restsUntil = now + configuration.resendInterval
         }
+    }
+
+    private mutating func give(upTo place: SlotPlace, _ effects: inout HomeEffects) {
+        mover.range = nil
+        mover.copyAttempts = 0
+        log(.give(place), &effects)
     }
 
     // MARK: Requests for keys that move

@@ -39,6 +39,11 @@ extension CacheState {
             weighClosedRange()
         case .take(let piece): return .slot(take(piece, index, stamp, &effects))
         case .give(let place): give(upTo: place, &effects)
+        case .claim(let place, let count):
+            var claimed = slots ?? ShardSlots(own: place.target, layout: KeyLayout(slots: count))
+            guard claimed.leaving?.slot != place.slot, claimed.layout.learn(place) else { break }
+            slots = claimed
+            arriving[place.slot] = nil
         case .adopt(let layout, let own):
             let adopted = ShardSlots(own: own, layout: layout)
             slots = adopted
@@ -58,7 +63,7 @@ extension CacheState {
         guard taker.layout.admits(piece.place), piece.place.target == taker.own else { return .later }
         let after = piece.place.reaching(piece.end)
         guard after.isAhead(of: taker.layout.places[after.slot]) else { return .taken }
-        guard taker.leaving?.slot != after.slot else { return .later }
+        guard !taker.hasKeys(fromBefore: after) else { return .later }
         if piece.number == 0 { arriving[after.slot] = ArrivingRange(place: piece.place, copy: piece.copy) }
         guard arriving[after.slot]?.place == piece.place, arriving[after.slot]?.copy == piece.copy,
             let expected = arriving[after.slot]?.pieces, piece.number <= expected
@@ -149,6 +154,12 @@ extension CacheState {
 }
 
 extension ShardSlots {
+    /// Whether the shard has yet to give up what an earlier move of the slot has left there.
+    fileprivate func hasKeys(fromBefore place: SlotPlace) -> Bool {
+        let present = layout.places[place.slot]
+        return leaving?.slot == place.slot || present.target == own && present.move < place.move
+    }
+
     func mayBegin(_ place: SlotPlace) -> Bool {
         guard layout.admits(place), leaving == nil, case let present = layout.places[place.slot] else { return false }
         return !present.isMoving && present.target == own && place.target != own

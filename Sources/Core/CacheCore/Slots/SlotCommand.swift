@@ -14,6 +14,8 @@ package enum SlotCommand: Sendable, Equatable {
     case give(SlotPlace)
     /// A shard of a backup without a quorum takes the table on which all of its shards are to agree.
     case adopt(KeyLayout, own: ShardID)
+    /// A shard whose disks were put back serves a slot that had come to it, with the keys that it still has.
+    case claim(SlotPlace, slots: Int)
 }
 
 /// What a target says to a source.
@@ -89,6 +91,7 @@ extension SlotCommand: ByteCodable {
         case .take(let piece): writer.put(Byte(3), piece)
         case .give(let place): writer.put(Byte(4), place)
         case .adopt(let layout, let own): writer.put(Byte(5), layout, own)
+        case .claim(let place, let slots): writer.put(Byte(6), place, UInt64(slots))
         }
     }
 
@@ -99,6 +102,7 @@ extension SlotCommand: ByteCodable {
         case 3: self = try .take(reader.read())
         case 4: self = try .give(reader.read())
         case 5: self = try .adopt(reader.read(), own: reader.read())
+        case 6: self = try .claim(reader.read(), slots: reader.count(limit: Int(UInt16.max) + 1, "slots"))
         case let tag: throw .unknownTag(what: "slot command", value: UInt64(tag))
         }
     }

@@ -105,13 +105,13 @@ package struct PlacementDriver: Sendable {
         }
         if map.commonLevel > map.level, map.awaitedForUpgrade.isEmpty { commands.append(.raise(level: map.level + 1)) }
         guard commands.isEmpty else { return commands }
-        if let command = moveSlots(map) ?? followWriters(map, now) { return [command] }
+        if let command = moveSlots(map, now) ?? followWriters(map, now) { return [command] }
         let isInformed = map.nodes.allSatisfy { $0.state == .down || contacts[$0.id]?.report != nil }
         return isInformed || now.since(began) >= timing.warmUp ? placements(map, stamp: stamp, now) : []
     }
 
     /// Notes what the shards have done, and otherwise begins the next move. One slot moves at a time.
-    private func moveSlots(_ map: ClusterMap) -> ClusterCommand? {
+    private func moveSlots(_ map: ClusterMap, _ now: Instant) -> ClusterCommand? {
         guard map.level >= ClusterMap.pieceLevel else { return nil }
         let reports = contacts.values.compactMap(\.report)
         var known = map.layout
@@ -120,6 +120,8 @@ package struct PlacementDriver: Sendable {
         if map.gainsBySpreading, reports.contains(where: \.needsRoom) {
             return .chooseKeyShards(UInt64(map.shards.count))
         }
+        // The shards may know of moves that a map from a restored disk lacks, so they are heard first.
+        guard now.since(began) >= timing.answering else { return nil }
         // A move towards an earlier goal holds up no other, because it may wait for the room that they make.
         let moving = map.layout.places.filter(\.isMoving)
         guard map[.moves] > 0, !moving.contains(where: { $0.target == map.wantedShard(of: $0.slot) }) else {
