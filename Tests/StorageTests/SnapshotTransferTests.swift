@@ -42,12 +42,12 @@ import Testing
     ) throws -> UInt64 {
         var shipped: UInt64 = 0
         var chunks = 0
-        var next = try follower.store(shard, chunk(snapshot, at: 0, ([], 0)))
+        var next = try #require(try follower.store(shard, chunk(snapshot, at: 0, ([], 0))))
         while next < snapshot.size, chunks < most {
             let read = try leader.readChunk(shard, snapshot, offset: next, limit: limit)
             try #require(read.bytes.count == min(limit, Int(snapshot.size - next)), "never short but at the end")
             shipped += UInt64(read.bytes.count)
-            let wanted = try follower.store(shard, chunk(snapshot, at: next, read))
+            let wanted = try #require(try follower.store(shard, chunk(snapshot, at: next, read)))
             #expect(wanted >= next + UInt64(read.bytes.count))
             next = wanted
             chunks += 1
@@ -82,6 +82,25 @@ import Testing
         _ = try install(snapshot, model, in: follower())
     }
 
+    @Test("storing a chunk makes no sync, because a loop does it")
+    func noSync() throws {
+        var model = QueueModel(seed: 21)
+        model.publish(60, bytes: 20...60)
+        let snapshot = try leader().take(shard, model, previous: .empty).metadata
+        let syncs = Mutex(0)
+        var calls = FileSystemCalls.tested
+        calls.fsync = { _ in
+            syncs.withLock { $0 += 1 }
+            return 0
+        }
+        calls.fdatasync = calls.fsync
+        let follower = try follower(calls)
+        syncs.withLock { $0 = 0 }
+        try ship(snapshot, from: leader(), to: follower)
+        #expect(syncs.withLock { $0 } == 0)
+        _ = try install(snapshot, model, in: follower)
+    }
+
     @Test("chunks cut and repeated anyhow add up") func overlaps() throws {
         var model = QueueModel(seed: 22)
         model.publish(100, bytes: 0...80)
@@ -92,7 +111,7 @@ import Testing
             let back = model.below(900)
             let offset = held > back ? held - back : 0
             let read = try leader.readChunk(shard, snapshot, offset: offset, limit: 1 + Int(model.below(2000)))
-            let next = try follower.store(shard, chunk(snapshot, at: offset, read))
+            let next = try #require(try follower.store(shard, chunk(snapshot, at: offset, read)))
             #expect(next == max(held, offset + UInt64(read.bytes.count)))
             let ahead = try leader.readChunk(shard, snapshot, offset: min(next + 1, snapshot.size), limit: 50)
             #expect(try follower.store(shard, chunk(snapshot, at: min(next + 1, snapshot.size), ahead)) == next)

@@ -145,7 +145,9 @@ extension ShardLoop {
         let metadata = store.chunk.snapshot
         let next: UInt64
         do {
-            next = try context.snapshots.store(shard, store.chunk)
+            // The leader repeats a chunk that gets no answer.
+            guard let wanted = try context.snapshots.store(shard, store.chunk) else { return }
+            next = wanted
         } catch {
             // Damaged on the way, or no room: forget it and ask again from the start.
             log.warning("a snapshot chunk was refused", metadata: .failure(error, in: shard))

@@ -11,8 +11,10 @@ extension SnapshotDirectory {
     /// taken. Segments that this node has already are passed over. An empty chunk only asks. The files outlive a broken
     /// connection and a restart; a chunk of another snapshot starts it over, without those segments that both name.
     ///
+    /// A loop calls this, so it waits for no sync. It returns nil while another thread is busy with the shard's files.
+    ///
     /// - Throws: `.badChunk`; `.io`, after which the same chunk may be given again.
-    package func store(_ shard: ShardID, _ chunk: SnapshotChunk) throws(StorageError) -> UInt64 {
+    package func store(_ shard: ShardID, _ chunk: SnapshotChunk) throws(StorageError) -> UInt64? {
         guard Checksum.crc32c(chunk.bytes) == chunk.checksum else {
             throw .badChunk(shard: shard, reason: "its checksum is wrong")
         }
@@ -21,7 +23,7 @@ extension SnapshotDirectory {
             SnapshotFile.fileBytes(metadata) != nil, metadata.size < 1 << 48
         else { throw .badChunk(shard: shard, reason: "it reaches past the snapshot's end") }
         let folder = folder(shard)
-        return try activity(shard).state.withLock { (state) throws(StorageError) -> UInt64 in
+        return try activity(shard).state.withLockIfAvailable { (state) throws(StorageError) -> UInt64 in
             do throws(StorageError) {
                 var reception = try resumed(metadata, folder, state.reception)
                 // After a failure the files know best what is there.
@@ -51,7 +53,9 @@ extension SnapshotDirectory {
     private func discard(_ folder: ShardFolder) throws(StorageError) {
         try io { () throws(FileFailure) in
             try folder.files.remove(folder.partial)
-            try folder.remove(try folder.names().filter { $0.hasSuffix(ShardFolder.partSuffix) })
+            for name in try folder.names() where name.hasSuffix(ShardFolder.partSuffix) {
+                try folder.files.remove(folder.path + "/" + name)
+            }
         }
     }
 
@@ -145,6 +149,7 @@ extension SnapshotDirectory {
         try activity(folder.shard).state.withLock { (state) throws(StorageError) in
             state.reception = nil
             try io { () throws(FileFailure) in
+                try folder.files.makeDirectories(folder.path)
                 for part in parts where !part.isPlaced {
                     try folder.files.rename(folder.part(part.info.name), to: folder.bodies(part.info.name))
                 }

@@ -50,7 +50,8 @@ struct SnapshotReception: Sendable {
     /// bytes.
     static func begin(_ metadata: SnapshotMetadata, _ folder: ShardFolder) throws(StorageError) -> SnapshotReception {
         try io { () throws(FileFailure) in
-            try folder.files.makeDirectories(folder.path)
+            // The installation makes the folder durable. If it cannot be made, the next line says why.
+            _ = folder.files.calls.mkdir(folder.path)
             let file = try File(folder.partial, O_RDWR | O_CREAT, calls: folder.files.calls)
             try file.truncate(to: 0)
             try file.write(SnapshotFile.header(folder.shard, metadata), at: 0)
