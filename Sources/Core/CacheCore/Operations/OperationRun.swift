@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 
 /// Operations on one key, one after the other, in one entry of the log.
 struct OperationRun {
@@ -41,6 +42,8 @@ struct OperationRun {
         case .edit(var edit):
             edit.inverses = current.apply(edit)
             current.version = next
+            // A read or a claim by a new consumer ends with its creation.
+            if edit.inverses.last?.removesConsumer == true { causes.formUnion(ChangeCauses(.xgroupCreateconsumer)) }
             if edited.isEmpty { edited = [edit] } else { edited[0].append(edit) }
         }
         last = current.value == nil ? .remove : change.effect

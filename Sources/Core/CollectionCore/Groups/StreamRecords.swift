@@ -31,6 +31,12 @@ struct RecordKey {
     }
 }
 
+extension CollectionEdit {
+    package var removesConsumer: Bool {
+        if case .record(let key, nil) = self { key.starts(with: RecordKey.consumers.bytes) } else { false }
+    }
+}
+
 /// What a stream no longer has.
 struct StreamCounts: FieldList {
     static let vacant = StreamCounts()
