@@ -62,6 +62,12 @@ extension Words {
         guard rest.count <= 3 else { throw .syntax }
         var question = BitQuestion(sought: bit)
         if !isEmpty { question.start = try integer() }
+        if bit != nil, rest.count == 2 {
+            // Redis complains of the unit first, but only in BITPOS.
+            var ahead = self
+            _ = try ahead.borrow()
+            _ = try ahead.choose("BIT", or: "BYTE")
+        }
         if !isEmpty { question.end = try integer() }
         if !isEmpty { question.countsBits = try choose("BIT", or: "BYTE") }
         return question
