@@ -97,12 +97,17 @@ final class EventUsers {
         }
     }
 
-    var whatIsMissing: String? {
+    /// Returns what a subscriber still lacks. If that is nothing, they all leave.
+    func finish() -> String? {
         for listener in listeners where listener.process.isAlive {
             let due = confirmed.indices.drop { $0 < listener.first }
             if let number = due.first(where: { confirmed[$0] && listener.received[$0] == nil }) {
                 return "node \(listener.process.node.index) has neither the event of key \(number) nor news of its loss"
             }
+        }
+        // The nodes can come to rest only without subscribers.
+        for listener in exchange(&listeners, with: []) {
+            listener.process.accept(client: 0, timeout: .milliseconds(5_000)) { _ in listener.feed?.end() }
         }
         return nil
     }

@@ -69,7 +69,7 @@ final class RedisUsers {
 
     var whatIsMissing: String? {
         guard clients.allSatisfy(\.hasFinished) else { return "a Redis client cannot read its keys" }
-        return channels.whatIsMissing ?? tags.whatIsMissing ?? events.whatIsMissing
+        return channels.whatIsMissing ?? tags.whatIsMissing ?? events.finish()
     }
 
     var mayFlushAll: Bool {
