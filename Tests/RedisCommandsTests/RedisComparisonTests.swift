@@ -68,12 +68,14 @@ struct RedisComparisonTests {
             // Redis has this refusal since version 7.2.
             if reply[0].hasSuffix("current max_deleted_entry_id") { continue }
             let expected = try ask(redis, command)
+            // Which place a negative score stands for depends on Redis' processor.
+            if command[0] == "GEODIST", command.count > 1, command[1] != sound[1] { continue }
             let isExcused =
                 command != sound && Self.parsedEarlier.contains(command[0]) && reply[0].hasPrefix("-ERR")
                 && ["-", "_", ":0", "*0"].contains(where: expected[0].hasPrefix)
             try #require(
                 isExcused || comparable(reply, to: command) == comparable(expected, to: command),
-                "step \(step): \(command)"
+                "step \(step): \(command) gets \(reply), and \(expected) from Redis"
             )
             if reply[0].first != "-" { answered.insert(command[0]) }
             guard step.isMultiple(of: 40), let key = CommandMaker.keys.randomElement(using: &maker.random) else {
