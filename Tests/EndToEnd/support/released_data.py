@@ -40,7 +40,12 @@ DATE = 1_788_220_800
 MEMBER_CHANGES = """HDEL h@ m0|HSETNX h@ new 1|HINCRBY h@ m1 7|HINCRBYFLOAT h@ m2 0.1|EXPIRE h@ 2592000|SMOVE s@ t@ m1
 SPOP s@ 2|SUNIONSTORE u@ s@ t@|ZINCRBY z@ 0.1 m3|ZPOPMAX z@|ZREMRANGEBYSCORE z@ 0 0.25|LMOVE l@ k@ LEFT RIGHT
 LSET l@ 0 set|LINSERT l@ AFTER m2 new|LREM l@ 0 m3|LTRIM l@ 0 -2|XADD x@ MAXLEN 280 * a b|XTRIM x@ MINID 1-1
-XDEL x@ 1-3|BITFIELD b@ SET u8 0 200 OVERFLOW SAT INCRBY u8 0 99"""
+XDEL x@ 1-3|BITFIELD b@ SET u8 0 200 OVERFLOW SAT INCRBY u8 0 99
+SETBIT b@ 99 1|BITOP NOT n@ b@|PFADD p@ a b c|PFMERGE q@ p@|ZRANGESTORE r@ z@ 0 2|GEOADD e@ 13.4 52.5 here"""
+GROUP_CHANGES = """XGROUP CREATE @ kept 0|XGROUP CREATE @ gone $|XGROUP CREATECONSUMER @ kept idle
+XREADGROUP GROUP kept ada COUNT 9 STREAMS @ >|XREADGROUP GROUP kept bob COUNT 2 STREAMS @ >|XACK @ kept 1-1|XDEL @ 1-2
+XREADGROUP GROUP kept ada COUNT 3 STREAMS @ 0|XCLAIM @ kept eve 0 1-5 RETRYCOUNT 7|XAUTOCLAIM @ kept eve 0 0 COUNT 3
+XGROUP DELCONSUMER @ kept bob|XGROUP SETID @ kept 1-20 ENTRIESREAD 21|XGROUP DESTROY @ gone|XSETID @ 2-0"""
 
 
 def protect(cluster):
@@ -160,8 +165,17 @@ def fill_members(client, stage):
     for count in 5, 300:
         name = f":members:{stage}:{count}"
         fill_collections(client, name, count)
-        for line in MEMBER_CHANGES.replace("@", name).replace("\n", "|").split("|"):
-            client.must(*line.split())
+        change(client, MEMBER_CHANGES, name)
+    change(client, GROUP_CHANGES, grouped(stage))
+
+
+def change(client, lines, name):
+    for line in lines.replace("@", name).replace("\n", "|").split("|"):
+        client.must(*line.split())
+
+
+def grouped(stage):
+    return f"x:members:{stage}:300"
 
 
 def fill_large(node, stage):
@@ -298,6 +312,7 @@ def state(cluster, kept):
         "transactions": two("MGET", *[f"together:{stage}:{i}" for stage in STAGES for i in range(TOGETHER)]),
         "sealed": [one("GET", f"sealed:{stage}") for stage in STAGES],
         "collections": collections(),
+        "groups": [two("XINFO", "STREAM", grouped(stage), "FULL") for stage in STAGES],
         "access": [rights(*token) for token in sorted(kept.get("access", {}).items())],
         "databases": {str(number): found for number in range(1, 16) if (found := contents(number))},
         "access to database 1": [token[0] for token in sorted(kept.get("access", {}).items())
