@@ -220,7 +220,10 @@ private struct Standing {
         var bytes = value ?? []
         bytes += repeatElement(0, count: max(0, length - bytes.count))
         let numbers = steps.map { $0.carryOut(on: &bytes) }
-        return CacheChange(.numbers(numbers), bytes == value ? .none : .store(bytes, expiresAt: expiresAt))
+        // A bitmap may be long, so only the fields are compared.
+        let isSame =
+            bytes.count == value?.count && steps.allSatisfy { $0.read(from: bytes) == $0.read(from: value ?? []) }
+        return CacheChange(.numbers(numbers), isSame ? .none : .store(bytes, expiresAt: expiresAt))
     }
 
     func raise(_ marks: [HyperLogLog.Mark]) -> CacheChange {
