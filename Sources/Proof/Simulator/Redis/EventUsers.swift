@@ -106,7 +106,7 @@ final class EventUsers {
             }
         }
         // The nodes can come to rest only without subscribers.
-        for listener in exchange(&listeners, with: []) {
+        for listener in exchange(&listeners, with: []) where listener.process.isAlive {
             listener.process.accept(client: 0, timeout: .milliseconds(5_000)) { _ in listener.feed?.end() }
         }
         return nil

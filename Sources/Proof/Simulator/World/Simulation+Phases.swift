@@ -98,9 +98,8 @@ extension Simulation {
                 $0.outstanding.isEmpty && $0.active.isEmpty && $0.agent?.active.isEmpty ?? true
             })
         else { return false }
-        guard whatIsMissingInCache.isEmpty, whatIsMissingInCluster == nil, application?.whatIsMissing == nil,
-            unrepairedFiles.isEmpty,
-            sqsUsers?.isAtRest != false, redisUsers?.whatIsMissing == nil
+        guard redisUsers?.whatIsMissing == nil, whatIsMissingInCache.isEmpty, whatIsMissingInCluster == nil,
+            application?.whatIsMissing == nil, unrepairedFiles.isEmpty, sqsUsers?.isAtRest != false
         else { return false }
         guard swarm.growth != nil || living.count > nodes.count / 2 else { return false }
         for shard in 0..<swarm.shards {
