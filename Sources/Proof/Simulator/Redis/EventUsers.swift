@@ -69,7 +69,8 @@ final class EventUsers {
     }
 
     private func close(_ listener: Listener) {
-        world.violations.expect(!users.isCalm(since: world.now), .channels, "events are given up without any fault")
+        let hasReason = users.flushes.isUnderWay || !users.isCalm(since: world.now)
+        world.violations.expect(hasReason, .channels, "events are given up without a fault or a flush")
         listener.feed?.end()
         listeners.removeAll { $0 === listener }
     }
