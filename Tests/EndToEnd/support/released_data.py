@@ -166,6 +166,7 @@ def fill_members(client, stage):
         name = f":members:{stage}:{count}"
         fill_collections(client, name, count)
         change(client, MEMBER_CHANGES, name)
+    pipeline(client, [("XADD", grouped(stage), "1-*", "job", number) for number in range(30)])
     change(client, GROUP_CHANGES, grouped(stage))
 
 
@@ -175,7 +176,7 @@ def change(client, lines, name):
 
 
 def grouped(stage):
-    return f"x:members:{stage}:300"
+    return f"x:members:{stage}:groups"
 
 
 def fill_large(node, stage):
