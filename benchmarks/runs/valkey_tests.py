@@ -2,7 +2,7 @@
 """Runs units of the tests in a checkout of Valkey 8.0.1 against three nodes.
 
 Every test must pass, except those that compatibility/valkey-left-out.txt names and those whose own tags say that they
-need replication, DEBUG, `maxmemory` or a server of their own.
+need replication, DEBUG, PFDEBUG, `maxmemory` or a server of their own.
 """
 
 import argparse
@@ -17,14 +17,16 @@ from support.growth import begun
 from support.redis_server import redis_server
 
 FOLDER = pathlib.Path(__file__).resolve().parent / "compatibility"
-UNITS = ["multi", "scripting", "type/hash", "type/set", "type/zset", "type/list", "type/stream", "pubsub", "scan",
-         "keyspace", "bitfield"]
+UNITS = ["multi", "scripting", "type/hash", "type/set", "type/zset", "type/list", "type/stream", "type/stream-cgroups",
+         "pubsub", "pubsubshard", "scan", "keyspace", "bitfield", "bitops", "hyperloglog", "geo"]
 # The Redis of `--redis` lacks these as Syncline does, so it shows a test that the list should name.
-MISSING = """BITCOUNT BITOP BITPOS CONFIG DUMP FUNCTION RESTORE SETBIT SORT SPUBLISH SSUBSCRIBE SUNSUBSCRIBE
-    SWAPDB XGROUP XINFO XREADGROUP XSETID ZDIFF ZDIFFSTORE ZINTER ZINTERCARD ZRANGESTORE""".split()
+MISSING = ["CONFIG", "DUMP", "FUNCTION", "PFDEBUG", "PFSELFTEST", "RESTORE", "SORT", "SWAPDB"]
 # Syncline must pass these, although Redis 7.0 does not.
 BEYOND_REDIS = ["~ ZRANK/ZREVRANK basics - *", "~ ZRANK - after deletion - *", "Nested MULTI are not allowed",
-                "~ EVAL - Scripts do not block on b*", "~ EVAL - Scripts do not block on XREAD * non empty stream"]
+                "~ EVAL - Scripts do not block on b*", "~ EVAL - Scripts do not block on XREAD*",
+                "~ Blocking XREADGROUP: key *", "Blocking XREADGROUP: flushed DB",
+                "XSETID cannot set smaller ID than current MAXDELETEDID", "~ BIT* illegal arguments",
+                "~ BIT* against non-integer value"]
 
 
 def run_unit(checkout: pathlib.Path, port: int, unit: str, skip_path: str) -> dict[str, list[str]]:
@@ -50,7 +52,7 @@ def report(title: str, counts: collections.Counter[str]) -> None:
 @contextlib.contextmanager
 def server(cluster: Cluster, is_redis: bool) -> Iterator[int]:
     if is_redis:
-        settings = "\n".join(f'rename-command {name} ""' for name in MISSING)
+        settings = "\n".join(["notify-keyspace-events KEA", *(f'rename-command {name} ""' for name in MISSING)])
         with redis_server(cluster.folder, settings=settings) as (port, _):
             yield port
     else:

@@ -22,7 +22,7 @@ set ::durable 1
 set ::ignoreencoding 1
 set ::ignoredigest 1
 set ::test_server_fd none
-set ::denytags {repl needs:repl needs:debug needs:config-maxmemory}
+set ::denytags {repl needs:repl needs:debug needs:pfdebug needs:config-maxmemory}
 
 proc send_data_packet {channel status text {elapsed 0}} {
     # Nobody enters a group that its tags rule out, so its tests cannot be counted.
@@ -34,11 +34,31 @@ proc send_data_packet {channel status text {elapsed 0}} {
 proc run_external_server_test {code overrides} \
     [string map {{r function flush} {}} [info body run_external_server_test]]
 
-# The settings of Redis' encodings, sizes and files never reach the server.
+# Sharded channels are tagged as needing a server of their own, which only the tests of replication do.
+rename start_server valkey_start_server
+proc start_server {options code} {
+    if {![string match *replicaof* $code]} { regsub {(pubsubshard) external:skip} $options {\1} options }
+    uplevel 1 [list valkey_start_server $options $code]
+}
+
+# These tests choose their events by a setting, and subscribe to `*`. Here the pattern alone chooses them.
+proc with_pattern_of_events {code} {
+    regexp {notify-keyspace-events (\S+)} $code -> flags
+    set pattern [switch -glob $flags {
+        KE* { format __key* }
+        K* { format __keyspace@* }
+        Ex { format __keyevent@*:expired }
+        default { format __keyevent@* }
+    }]
+    string map [list {psubscribe $rd1 *} "psubscribe \$rd1 $pattern" {pmessage * } "pmessage $pattern "] $code
+}
+
+# The settings of Redis' encodings, sizes, files and events never reach the server.
 rename r valkey_r
 proc r {args} {
     lassign $args command action name
-    if {$command eq "config" && [regexp {^((hash|set|zset|list|stream-node|proto)-(max|compress)-|save$)} $name]} {
+    set settings {^((hash|set|zset|list|stream-node|proto)-(max|compress)-|save$|notify-keyspace-events$)}
+    if {$command eq "config" && [regexp $settings $name]} {
         return [expr {$action eq "get" ? [list $name 128] : "OK"}]
     }
     valkey_r {*}$args
@@ -70,6 +90,7 @@ proc test {name args} {
     }
     # It counts on the FLUSHDB at the end of the test before it, which is left out.
     if {$name eq "MOVE basic usage"} { r flushdb }
+    if {[string match "Keyspace notifications: *" $name]} { lset args 0 [with_pattern_of_events [lindex $args 0]] }
     uplevel 1 [list valkey_test $name {*}$args]
 }
 
