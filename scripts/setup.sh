@@ -131,6 +131,7 @@ case ${1:-build} in
         list=benchmarks/runs/programs/requirements-arq.txt
         scripts/setup.sh libraries
         packages_into .build-tools/arq "$list" "$(cat "$list")"
+        from_conda_forge .build-tools/traefik traefik=3.7 || skipped "Traefik could not be installed with micromamba."
         ;;
     libraries)
         ensure python3:python3 setpriv:util-linux redis-server:redis-server redis-benchmark:redis-tools

@@ -11,7 +11,10 @@ import textwrap
 import time
 from collections.abc import Callable
 
+from harness import ROOT
+
 from .cache_figures import redis, syncline
+from .group_failover import run_failover
 from .workers import FOLDER, JOBS, PHP_CLIENTS, PYTHON, programs, run_jobs, run_large_day
 
 # It takes three ports, and fails by an assertion.
@@ -38,22 +41,20 @@ APPLICATIONS: dict[str, Application] = {
        for framework in ("laravel", "symfony") for use in ("tags", "locks") for client in PHP_CLIENTS},
     "symfony-queue-sqs": program("php", FOLDER / "symfony_jobs.php", AWS_EC2_METADATA_DISABLED="true"),
     "symfony-queue-redis": program("php", FOLDER / "frameworks.php", "symfony_queue", "phpredis"),
+    "traefik": program(*PYTHON, FOLDER / "traefik_routes.py", PYTHONPATH=ROOT / "Tests/EndToEnd"),
 }
-# This transport needs consumer groups, which Syncline lacks. The program must get an error that says so.
-REFUSED = {("symfony-queue-redis", "syncline")}
+# It kills a node, so it comes last.
+FAILOVER = "taskiq-failover"
+NAMES = [*APPLICATIONS, FAILOVER]
 
 
-def attempt(name: str, server: str, ports: list[int]) -> bool:
+def attempt(name: str, server: str, work: Callable[[], object]) -> bool:
     began, failure = time.monotonic(), ""
     try:
-        APPLICATIONS[name](ports)
+        work()
     except AssertionError as error:
         failure = str(error)
-    outcome = "works"
-    if (name, server) in REFUSED:
-        outcome = "is refused, as expected"
-        failure = "" if "UNSUPPORTED" in failure else f"It was not refused with UNSUPPORTED. {failure}"
-    print(f"{name:28} {server:9} {time.monotonic() - began:5.1f} s  {'FAILS' if failure else outcome}", flush=True)
+    print(f"{name:28} {server:9} {time.monotonic() - began:5.1f} s  {'FAILS' if failure else 'works'}", flush=True)
     if failure:
         print(textwrap.indent(failure, "    "), flush=True)
     return not failure
@@ -61,19 +62,21 @@ def attempt(name: str, server: str, ports: list[int]) -> bool:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("names", nargs="*", help=f"The beginnings of any of {', '.join(APPLICATIONS)}.")
+    parser.add_argument("names", nargs="*", help=f"The beginnings of any of {', '.join(NAMES)}.")
     parser.add_argument("--only", choices=["redis", "syncline"], help="Leave the other server out.")
     options, failures = parser.parse_args(), []
     for wanted in options.names:
-        if not any(name.startswith(wanted) for name in APPLICATIONS):
-            parser.error(f"there is no program {wanted}; choose from {', '.join(APPLICATIONS)}")
-    names = [name for name in APPLICATIONS if name.startswith(tuple(options.names) or "")]
+        if not any(name.startswith(wanted) for name in NAMES):
+            parser.error(f"there is no program {wanted}; choose from {', '.join(NAMES)}")
+    names = [name for name in NAMES if name.startswith(tuple(options.names) or "")]
     for kind in [options.only] if options.only else ["redis", "syncline"]:
         with redis() if kind == "redis" else syncline() as server:
             for name in names:
                 server.control.must("FLUSHALL")
                 ports = list(server.http_ports) if name.endswith("-sqs") else (3 * server.ports)[:3]
-                if ports and not attempt(name, kind, ports):
+                work = (functools.partial(run_failover, server) if name == FAILOVER
+                        else functools.partial(APPLICATIONS[name], ports))
+                if ports and not attempt(name, kind, work):
                     failures.append(f"{name} on {kind}")
     sys.exit(f"These failed: {', '.join(failures)}" if failures else 0)
 

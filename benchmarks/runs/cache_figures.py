@@ -16,7 +16,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from harness import Client, Cluster, connect, same
+from harness import Client, Cluster, Node, connect, same
 from support.certificates import settled
 from support.growth import begun
 from support.redis_server import redis_server
@@ -36,6 +36,7 @@ class Server(NamedTuple):
     pids: list[int]
     control: Client
     http_ports: tuple[int, ...] = ()
+    nodes: tuple[Node, ...] = ()
 
     def size(self) -> int:
         return int(self.control.must("DBSIZE"))
@@ -43,6 +44,10 @@ class Server(NamedTuple):
     def resident(self) -> list[int]:
         texts = [pathlib.Path(f"/proc/{pid}/status").read_text() for pid in self.pids]
         return [1024 * int(text.partition("RssAnon:")[2].split()[0]) for text in texts]
+
+    def processor_seconds(self) -> float:
+        """Reads the clocks that Linux's clock_getcpuclockid names. They also count the threads that have ended."""
+        return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.pids)
 
 
 @contextlib.contextmanager
@@ -54,7 +59,7 @@ def syncline(limit: int = 0, binary: str | None = None) -> Iterator[Server]:
         begun(cluster)
         settled(cluster)
         yield Server([node.port for node in cluster], [node.process.pid for node in cluster], cluster[0].resp(),
-                     tuple(node.http_port for node in cluster))
+                     tuple(node.http_port for node in cluster), tuple(cluster))
 
 
 @contextlib.contextmanager

@@ -36,7 +36,8 @@ JOBS: dict[str, Command] = {
     "arq": [ROOT / ".build-tools/arq/bin/python", *PYTHON[1:], FOLDER / "arq_jobs.py"],
     **{f"laravel-queue-{client}": ["php", FOLDER / "laravel_jobs.php", client] for client in PHP_CLIENTS},
 }
-WORKERS = JOBS | {"sidekiq": ["sidekiq", "-e", "production", "-c", 10, "-r", FOLDER / "sidekiq_jobs.rb"]}
+WORKERS = JOBS | {"sidekiq": ["sidekiq", "-e", "production", "-c", 10, "-r", FOLDER / "sidekiq_jobs.rb"],
+                  "taskiq": [*PYTHON, FOLDER / "taskiq_jobs.py"]}
 
 
 class Programs:

@@ -89,14 +89,30 @@ function symfony_locks(array $nodes): void
 
 function symfony_queue(array $nodes): void
 {
-    $dsn = fn ($node) => "redis://127.0.0.1:{$node->client()->getPort()}/jobs?delete_after_ack=true";
-    [$one, $two] = array_map(fn ($node) => new RedisTransport(Connection::fromDsn($dsn($node))), $nodes);
-    foreach (range(1, 20) as $number) {
-        $one->send(new Messenger\Envelope((object) ['number' => $number]));
-        [$envelope] = $two->get();
-        same('a message', $envelope->getMessage()->number, $number);
-        $two->ack($envelope);
+    $options = ['delete_after_ack' => true, 'redeliver_timeout' => 1, 'claim_interval' => 100];
+    [$producer, $one, $two] = array_map(fn ($node, $name) => new RedisTransport(
+        Connection::fromDsn("redis://127.0.0.1:{$node->client()->getPort()}/jobs/workers/$name", $options)
+    ), $nodes, ['producer', 'one', 'two']);
+    $send = fn ($number, ...$stamps) => $producer->send(new Messenger\Envelope((object) compact('number'), $stamps));
+    $receive = function ($worker, $number) {
+        for ($deadline = time() + 30; !($envelopes = $worker->get()) && time() < $deadline;) {
+            usleep(20_000);
+        }
+        same('the messages', array_map(fn ($envelope) => $envelope->getMessage()->number, $envelopes), [$number]);
+        return $envelopes[0];
+    };
+    array_map($send, range(1, 100));
+    foreach (range(1, 100) as $number) {
+        $worker = $number % 2 ? $one : $two;
+        $worker->ack($receive($worker, $number));
     }
+    $send(101, new Messenger\Stamp\DelayStamp(1_000));
+    $send(102);
+    $one->reject($receive($one, 102));
+    // The first worker never acknowledges the delayed message, so the second must claim it.
+    $receive($one, 101);
+    $two->ack($receive($two, 101));
+    same('the rest', [$one->get(), $two->get(), $nodes[0]->client()->xLen('jobs')], [[], [], 0]);
 }
 
 $connect = fn ($port) => new Illuminate\Redis\RedisManager(null, $argv[2], [
