@@ -189,7 +189,7 @@ cache-figures: $(BUILT) ## Measure the cache's memory, hits, sets and gets besid
 	@scripts/setup.sh redis
 	@$(RUN).cache_figures $(ARGS)
 
-collection-figures: $(BUILT) ## Measure collections and job workers beside Redis, or some (ARGS="writes sidekiq").
+collection-figures: $(BUILT) ## Measure collections, bitmaps and job workers beside Redis, or some (ARGS="groups rq").
 	@scripts/setup.sh applications
 	@$(LIBRARY_RUN).collection_figures $(ARGS)
 

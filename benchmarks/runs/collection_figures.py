@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Prints the figures of collections beside their bars, from three nodes and a real Redis, and fails if one misses.
+"""Prints the figures of collections, counters and bitmaps beside their bars, and fails if one misses.
 
-Rates and times are measured in turns, so that a busy moment of the machine affects all alike.
+Three nodes and a real Redis are measured in turns, so that a busy moment of the machine affects all alike.
 """
 
 import argparse
@@ -18,6 +18,7 @@ from harness import Client, Refusal, run, same
 from support.redis_server import redis_server
 
 from .cache_figures import Server, clients_of, heading, rate, ratio, redis, row, syncline
+from .command_costs import Work, fill_pending, flip_bits, list_jobs, log_entries, microseconds, stream_jobs, take_jobs
 from .members import ADD, COUNT, Command, additions, member
 from .workers import run_jobs
 
@@ -94,12 +95,13 @@ class Figures:
     def in_turns(self, *measures: Callable[[], float]) -> list[Rounds]:
         return list(zip(*[[measure() for measure in measures] for _ in range(self.options.rounds)]))
 
-    def judge(self, cells: list[str], ours: Rounds, bases: Rounds, bar: float, aim: float) -> None:
+    def judge(self, cells: list[str], ours: Rounds, bases: Rounds, bar: float, aim: float,
+              may_miss: bool = False) -> None:
         figure = statistics.median(each / base for each, base in zip(ours, bases))
         holds = figure >= bar if aim > bar else figure <= bar
         row(*cells, ratio(ours, bases) if len(ours) > 1 else f"{figure:.2f}",
             f"{'≥' if aim > bar else '≤'} {bar}{'' if holds else ', MISSED'}", str(aim))
-        if not holds:
+        if not holds and not may_miss:
             self.missed.append(cells[0])
 
     def sizes(self) -> None:
@@ -152,6 +154,45 @@ class Figures:
                 self.judge([kind.capitalize(), f"{base:.0f} MiB", ", ".join(f"{each:.0f}" for each in nodes) + " MiB"],
                            [max(nodes)], [base], 1.25, 0.8)
 
+    def costs(self, title: str, names: tuple[str, str], base: Work, work: Work, bar: float,
+              streams: dict[str, int], may_miss: bool = False) -> None:
+        """Judges the processor time of all nodes for the work against its base, on streams with so much pending."""
+        heading("Processor time", "Syncing Redis' ratio", *names, "Ratio", "Bar", "Aim")
+        with syncing_redis() as theirs, self.ours() as ours:
+            for server, (key, pending) in itertools.product((theirs, ours), streams.items()):
+                fill_pending(server, key, pending)
+            for clients in 1, 16:
+                their_bases, their_times, bases, times = self.in_turns(*[
+                    functools.partial(microseconds, server, each, clients)
+                    for server in (theirs, ours) for each in (base, work)])
+                self.judge([f"{title}, {clients} at a time", ratio(their_times, their_bases),
+                            *(f"{statistics.median(each):,.0f} µs" for each in (bases, times))],
+                           times, bases, bar, 1, may_miss)
+
+    def pending(self) -> None:
+        few, many = 1_000, self.options.members
+        self.costs("`XREADGROUP` and `XACK`", (f"{few:,} pending", f"{many:,} pending"), take_jobs("few"),
+                   take_jobs("many"), 2, {"few": few, "many": many})
+
+    def groups(self) -> None:
+        for title, is_waiting in ("A job that waits for its worker", False), ("A job whose worker waits", True):
+            self.costs(title, ("In a list", "In a consumer group"), list_jobs(is_waiting), stream_jobs(is_waiting), 1.3,
+                       {"stream": 0})
+
+    def counters(self) -> None:
+        heading("Log entries of a command", "`SET`", "`PFADD`", "Ratio", "Bar", "Aim")
+        with syncline() as ours:
+            ours.control.must("PFADD", "counter", "seen")
+            bases, counts = self.in_turns(lambda: log_entries(ours, ("SET", "string", "seen"), "OK"),
+                                          lambda: log_entries(ours, ("PFADD", "counter", "seen"), 0))
+        self.judge(["`PFADD` that changes nothing", *(f"{statistics.median(each):.2f}" for each in (bases, counts))],
+                   counts, bases, 1, 0)
+
+    def bitmaps(self) -> None:
+        """A write copies and hashes the whole string, as docs/PERFORMANCE.md says, so a miss fails nothing."""
+        self.costs("`SETBIT`", ("In 1 KB", "In 1 MB"), flip_bits("small", 1_000), flip_bits("large", 1_000_000), 3,
+                   {}, may_miss=True)
+
     def jobs(self, library: str) -> None:
         def measure(server: Server) -> float:
             server.control.must("FLUSHALL")
@@ -167,6 +208,7 @@ class Figures:
 def main() -> None:
     parts: dict[str, Callable[[Figures], None]] = {
         "sizes": Figures.sizes, "reads": Figures.reads, "writes": Figures.writes, "memory": Figures.memory,
+        "pending": Figures.pending, "groups": Figures.groups, "counters": Figures.counters, "bitmaps": Figures.bitmaps,
         **{library: functools.partial(Figures.jobs, library=library) for library in JOBS}}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", help=f"Any of {', '.join(parts)}. The default is all.")

@@ -5,6 +5,7 @@ import argparse
 import contextlib
 import statistics
 import time
+from collections.abc import Iterable
 
 from harness import Cluster, Node
 from support.certificates import metric, settled
@@ -31,7 +32,7 @@ def named_node(cluster: Cluster) -> Node:
     return node
 
 
-def entries(cluster: Cluster) -> float:
+def entries(cluster: Iterable[Node]) -> float:
     time.sleep(PUBLISHING_SECONDS)
     return float(sum(metric(node, "raft_proposals_total") for node in cluster))
 
