@@ -171,7 +171,7 @@ struct TransactionTests {
         let large = RESPCommand(bytes: QueuedTransaction.maxBytes)
         #expect(throws: Problem.self) { try QueuedTransaction(slot: 0).append(.set, large, from: budget) }
         talk.cache.store(a, [UInt8](repeating: 0, count: CacheLimits.valueBytes))
-        try talk.say("MULTI|\(String(repeating: "STRLEN a|", count: 34))EXEC")
+        try talk.say("MULTI|\(String(repeating: "GET a|", count: 34))EXEC")
         #expect(try talk.heardLater().hasPrefix("-LIMIT a transaction may read"))
     }
 

@@ -159,6 +159,16 @@ def test_a_transaction_removes_nothing_that_it_could_not_return_or_copy():
             same(client("DBSIZE"), 2)
 
 
+@pytest.mark.parametrize("writes", [[], [("SETBIT", "filter", 0, 1)]])
+def test_a_transaction_may_look_at_small_parts_of_a_large_value_very_often(writes):
+    looks = [("GETBIT", "filter", 2**25), ("BITFIELD_RO", "filter", "GET", "u1", 2**25), ("STRLEN", "filter"),
+             ("GETRANGE", "filter", -1, -1), ("EXISTS", "filter"), ("TTL", "filter")]
+    with running(1, 2) as (node,):
+        client = node.resp()
+        client.must("SETBIT", "filter", 2**25 + 1, 1)
+        same(transaction(client, *writes, *looks * 100)[len(writes):], [0, [0], 2**22 + 1, "@", 1, -1] * 100)
+
+
 def test_what_one_request_can_store_another_can_return_also_at_a_node_without_its_replica():
     keys, values = range(25), [str(number) * (5 * 10**6 // len(str(number))) for number in range(25)]
     with running(2, 1, "--replicas", 1, "--cache-store-bytes", "1GiB", "--request-timeout-ms", 60_000) as cluster:

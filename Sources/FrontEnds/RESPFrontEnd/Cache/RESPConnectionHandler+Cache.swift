@@ -36,7 +36,7 @@ extension RESPConnectionHandler {
                 if case .watch(let keys) = request {
                     self.remember(keys, result)
                 } else {
-                    SlotReply(shape.showsValues ? result : shape.withoutValues(result), shape, to: request)
+                    SlotReply(shape.part?.extract(from: result) ?? result, shape, to: request)
                 }
             self.answer(number, reply, to: .cache(request))
         }

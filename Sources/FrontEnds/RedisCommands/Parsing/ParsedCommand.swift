@@ -43,6 +43,7 @@ extension RequestTransaction {
         default: break
         }
         if id.has(.look) { looks.insert(requests.count) }
+        if let part = command.shape.part { parts[requests.count] = part }
         requests.append(command.request)
     }
 }

@@ -35,7 +35,10 @@ package struct CacheEncoder: Sendable {
         switch result {
         case .written(.collection(let answer, _), _): return write(.collected([answer], keys: []), shape, into: &writer)
         case .collected(let answers, let keys):
-            guard case .members(let form) = shape else { return Problem.unanswered.line }
+            // A limit that has ended a whole transaction comes without its command's shape.
+            guard case .members(let form) = shape else {
+                return MemberShape.ok.error(in: answers)?.line ?? Problem.unanswered.line
+            }
             if let error = form.error(in: answers) { return error.line }
             // A move that has waited in vain answers as the pops do.
             if answers.isEmpty {
@@ -89,7 +92,7 @@ package struct CacheEncoder: Sendable {
             let word = read.value.map { StrictInteger.parse($0) != nil ? "int" : $0.count <= 44 ? "embstr" : "raw" }
             bulk((read.collection?.encoding ?? word).map { Array($0.utf8) }, into: &writer)
         case .range(let start, let end):
-            writer.bulk(read.value.map { Array(Self.range($0, start, end)) } ?? [])
+            writer.bulk(read.value.map { Array(ReadPart.bytes(of: $0, from: start, to: end)) } ?? [])
         case .timeToLive(let isSeconds): writer.integer(lifetime(read, from: 0, isSeconds))
         case .expiry(let isSeconds): writer.integer(lifetime(read, from: clock(), isSeconds))
         default: bulk(read.value, into: &writer)
@@ -117,15 +120,6 @@ package struct CacheEncoder: Sendable {
 
     /// The unit is milliseconds.
     static let momentError: Int64 = 20
-
-    static func range(_ value: [UInt8], _ start: Int64, _ end: Int64) -> ArraySlice<UInt8> {
-        let count = Int64(value.count)
-        if start < 0, end < 0, start > end { return [] }
-        let first = max(0, start < 0 ? count + start : start)
-        let last = min(count - 1, max(0, end < 0 ? count + end : end))
-        guard first <= last, count > 0 else { return [] }
-        return value[Int(first)...Int(last)]
-    }
 
     private func bulk(_ value: [UInt8]?, into writer: inout some ReplySink) {
         if let value { writer.bulk(value) } else { writer.null() }

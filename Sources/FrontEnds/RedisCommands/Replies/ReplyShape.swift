@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineCacheCore
-import SynclinePorts
 package import SynclineServices
 
 /// What the answer to a command of the cache looks like.
@@ -47,21 +46,20 @@ package enum ReplyShape: Equatable {
 
     package var showsValues: Bool {
         switch self {
-        case .length, .type, .timeToLive, .expiry, .existing: false
+        case .length, .type, .timeToLive, .expiry, .existing, .bit, .bitFields: false
         default: true
         }
     }
 
-    /// Returns a result with the same answer that takes no room while it waits for its turn.
-    package func withoutValues(_ result: CacheResult) -> CacheResult {
-        switch result {
-        case .read(let read) where self == .length && read.collection == nil:
-            return .count(UInt64(read.value?.count ?? 0))
-        case .read(var read):
-            if read.value != nil { read.value = [] }
-            return .read(read)
-        case .reads(let reads): return .count(UInt64(reads.count { $0.value != nil }))
-        default: return result
+    /// What it shows of a value, if that is less than all of it.
+    package var part: ReadPart? {
+        switch self {
+        case .type, .timeToLive, .expiry, .existing: .presence
+        case .length: .length
+        case .bit(let field): .fields([field])
+        case .bitFields(let fields): .fields(fields)
+        case .range(let start, let end): .range(start, end)
+        default: nil
         }
     }
 }

@@ -12,6 +12,8 @@ package struct RequestTransaction: Sendable, Equatable {
     package var readsOnlyValues = false
     /// The places of the requests that only look at their keys, which is no use of them.
     package var looks: Set<Int> = []
+    /// What the requests at these places show of the values that they read.
+    package var parts: [Int: ReadPart] = [:]
     /// Whether it is one command of a pipeline, which is a transaction only to share a commit. If no convoy takes it,
     /// nothing is done and its result is an empty `convoyed`.
     package var isPipelined = false

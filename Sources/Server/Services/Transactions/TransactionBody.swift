@@ -123,7 +123,7 @@ final class TransactionBody {
         if !knowsKeys, case let missing = overlay.missing(for: request), !missing.isEmpty { return .needs(missing) }
         if let question = overlay.consultation(for: request) { return .consults(question) }
         let result = overlay.perform(request, isUse: !transaction.looks.contains(results.count))
-        if !overlay.isWithinRequest { add(result) }
+        if !overlay.isWithinRequest { add(shownPart(of: result, at: results.count)) }
         return nil
     }
 
@@ -133,8 +133,13 @@ final class TransactionBody {
             if case .announced = results[place] { continue }
             // The answer from behind a stub cannot be had again.
             if let key = transaction.requests[place].loneCollectionOperation?.key, !overlay.forwards(key) { continue }
-            results[place] = overlay.perform(transaction.requests[place], isUse: false)
+            results[place] = shownPart(of: overlay.perform(transaction.requests[place], isUse: false), at: place)
         }
+    }
+
+    @inline(__always) private func shownPart(of result: consuming CacheResult, at place: Int) -> CacheResult {
+        guard !transaction.parts.isEmpty, let part = transaction.parts[place] else { return result }
+        return part.extract(from: result)
     }
 
     /// The overlay is inout only so that it is not copied.

@@ -351,16 +351,6 @@ package struct TransactionOverlay {
         return Self.result(written)
     }
 
-    private mutating func perform(_ merge: StringMerge) -> CacheResult {
-        let sources = merge.sources.map { look($0) }
-        do throws(CacheRefusal) {
-            guard sources.allSatisfy({ $0.collection == nil }) else { throw .wrongType }
-            let outcome = try merge.outcome(of: sources.map(\.value))
-            if case .refused(let refusal) = write(merge.target, outcome.write).answer { throw refusal }
-            return .written(outcome.answer, version: .zero)
-        } catch { return .failed(Problem(error)) }
-    }
-
     private static func result(_ written: CacheWritten) -> CacheResult {
         if case .refused(let refusal) = written.answer { return .failed(Problem(refusal)) }
         return .written(written.answer, version: written.version)
@@ -376,7 +366,7 @@ package struct TransactionOverlay {
         return look(at: place)
     }
 
-    private mutating func look(_ key: CacheKey) -> CacheRead { look(at: touch(key)) }
+    mutating func look(_ key: CacheKey) -> CacheRead { look(at: touch(key)) }
 
     private mutating func look(at place: Int) -> CacheRead {
         if isUse { lines[place].isUsed = true }
