@@ -11,14 +11,16 @@ struct OperationRun {
     /// Of the next operation that changes something.
     private var next: CacheVersion
     private let now: UInt64
+    private let wantsCauses: Bool
 
     /// - Parameters:
     ///   - version: of the first change; each further one is the next minor.
     ///   - now: as in `evaluate`.
-    init(_ current: CacheCurrent, _ version: CacheVersion, _ now: UInt64) {
+    init(_ current: CacheCurrent, _ version: CacheVersion, _ now: UInt64, wantsCauses: Bool) {
         self.current = current
         next = version
         self.now = now
+        self.wantsCauses = wantsCauses
     }
 
     /// What all of them together make of the key.
@@ -33,7 +35,7 @@ struct OperationRun {
 
     mutating func carryOut(_ operation: CacheOperation) -> CacheOutcome {
         let change = operation.evaluate(current, now: now)
-        let hadLapsed = current.isExpired(now)
+        let hadLapsed = wantsCauses && current.isExpired(now)
         switch change.effect {
         case .none: return CacheOutcome(change.answer, current.version)
         case .store(let value, let expiresAt):
@@ -43,11 +45,13 @@ struct OperationRun {
             edit.inverses = current.apply(edit)
             current.version = next
             // A read or a claim by a new consumer ends with its creation.
-            if edit.inverses.last?.removesConsumer == true { causes.formUnion(ChangeCauses(.xgroupCreateconsumer)) }
+            if wantsCauses, edit.inverses.last?.removesConsumer == true {
+                causes.formUnion(ChangeCauses(.xgroupCreateconsumer))
+            }
             if edited.isEmpty { edited = [edit] } else { edited[0].append(edit) }
         }
         last = current.value == nil ? .remove : change.effect
-        causes.note(operation, leavesKey: current.value != nil, hadLapsed: hadLapsed)
+        if wantsCauses { causes.note(operation, leavesKey: current.value != nil, hadLapsed: hadLapsed) }
         next.minor += 1
         return CacheOutcome(change.answer, current.version)
     }

@@ -13,11 +13,16 @@ struct StepEvaluation {
     private var producedBytes = 0
     private let version: CacheVersion
     private let now: UInt64
+    private let wantsCauses: Bool
 
     /// - Parameters:
     ///   - version: every key that changes gets it.
     ///   - now: as in `CacheOperation.evaluate`.
-    init(_ version: CacheVersion, now: UInt64) { (self.version, self.now) = (version, now) }
+    init(_ version: CacheVersion, now: UInt64, wantsCauses: Bool) {
+        self.version = version
+        self.now = now
+        self.wantsCauses = wantsCauses
+    }
 
     mutating func reserve(steps: Int) {
         outcomes.reserveCapacity(steps)
@@ -32,7 +37,7 @@ struct StepEvaluation {
         var current = current
         if step.defersExpiry, current.isExpired(now) { current.expiresAt = now &+ 1 }
         guard step.condition.isMet(by: current, now: now) else { return .conflict(step.key) }
-        var run = OperationRun(current, version, now)
+        var run = OperationRun(current, version, now, wantsCauses: wantsCauses)
         var answers: [CacheAnswer] = []
         answers.reserveCapacity(step.operations.count)
         for operation in step.operations {

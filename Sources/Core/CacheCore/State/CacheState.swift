@@ -272,7 +272,7 @@ package struct CacheState: Sendable {
             if let data = newer { store(data, key, stamp, &effects) }
             return .written(.refused(.fenced), current.version)
         }
-        var run = OperationRun(current, version, stamp)
+        var run = OperationRun(current, version, stamp, wantsCauses: effects.wantsChanges)
         if lent != nil { run.swapCollection(with: &lent) }
         var room = Self.sharedAnswerBytes
         func carryOut(_ operation: CacheOperation) -> CacheOutcome {

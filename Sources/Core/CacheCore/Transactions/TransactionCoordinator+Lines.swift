@@ -87,7 +87,7 @@ extension TransactionCoordinator {
         case .commit where job.writes && job.values[0].collection != nil: return attempt(&job, now, &effects)
         case .commit(let durability):
             // The clock of this run stands at zero, so a time to live is a moment in it.
-            var run = StepEvaluation(CacheVersion(index: .max), now: 0)
+            var run = StepEvaluation(CacheVersion(index: .max), now: 0, wantsCauses: false)
             let currents = job.values.map {
                 CacheCurrent(
                     value: $0.value,

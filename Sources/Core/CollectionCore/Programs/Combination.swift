@@ -95,7 +95,8 @@ package struct Combination: Sendable, Equatable {
                 continue
             }
             if !keys.isTrial { for member in lookups.batch { lookups.result.apply(.put(member)) } }
-            guard takeBatch(&lookups, limits: limits) else {
+            let isEnough = if case .count(let limit) = goal { lookups.result.count >= limit } else { false }
+            guard !isEnough, takeBatch(&lookups, limits: limits) else {
                 return answer(with: lookups.result.items, storing: lookups.result, in: &keys)
             }
         }
