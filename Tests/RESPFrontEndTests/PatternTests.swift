@@ -48,7 +48,7 @@ struct PatternTests {
 
     @Test(
         "the counting of receivers makes a transaction pause",
-        arguments: ["MULTI|PUBLISH % 1|PING|EXEC", "EVAL redis.call('publish',ARGV[1],1)return(1) 0 %"]
+        arguments: ["MULTI|PUBLISH % 1|PING|EXEC", "EVAL return(redis.call('publish',ARGV[1],1)+1) 0 %"]
     )
     func pause(commands: String) throws {
         let talk = try CacheTalk()

@@ -37,13 +37,15 @@ struct CommandMaker {
         XGROUP CREATECONSUMER,x,group,consumer|DELCONSUMER,x,group,consumer|DELCONSUMER,x,group,consumer|DESTROY,x,group
         XREADGROUP GROUP group consumer COUNT,count? NOACK? BLOCK,5? STREAMS x,x,>,>|x,x,id,>|x,>|x,0|x,id
         XREADGROUP GROUP group consumer STREAMS x >; XACK x group id+; XPENDING x group
-        XPENDING x group IDLE,idle? span span count consumer?; XAUTOCLAIM x group consumer idle span COUNT,count? JUSTID?
+        XPENDING x group IDLE,idle? span span count consumer?
+        XAUTOCLAIM x group consumer idle span COUNT,count? JUSTID?
         XCLAIM x group consumer idle id+ IDLE,5000000? RETRYCOUNT,count? FORCE? JUSTID? LASTID,id?
         XINFO STREAM,x|GROUPS,x|CONSUMERS,x,group; XINFO STREAM x FULL COUNT,count?
         XSETID x id ENTRIESADDED,count? MAXDELETEDID,id?
         GEOADD map NX|XX? CH? place,name+; GEOPOS|GEOHASH map name+; GEODIST map name name unit?
         GEOSEARCH map FROMMEMBER,name|FROMLONLAT,place BYRADIUS,size|BYBOX,size,size unit found
-        GEORADIUS|GEORADIUS_RO map place size unit found; GEORADIUSBYMEMBER|GEORADIUSBYMEMBER_RO map name size unit found
+        GEORADIUS|GEORADIUS_RO map place size unit found
+        GEORADIUSBYMEMBER|GEORADIUSBYMEMBER_RO map name size unit found
         GEOSEARCHSTORE near map FROMLONLAT place BYRADIUS size unit ASC|DESC COUNT,3?; ZRANGE near 0 -1 WITHSCORES
         """.split { $0 == ";" || $0 == "\n" }
 

@@ -15,7 +15,8 @@ GROUPS = {"locks": ["@session", "@lock", "@semaphore", "@election"], "queues": [
 TAGS = {"locks": ["sessions", "locks", "semaphores", "elections"], "queues": ["queues", "messages", "consumers"],
         "cache": ["cache"]}
 # A wrong subcommand is refused at any node, as a wrong number of arguments is.
-SUBCOMMANDS = {"memory": ["usage", "x"], "object": ["encoding", "x"], "pubsub": ["numpat"], "script": ["kill"]}
+SUBCOMMANDS = {"memory": ["usage", "x"], "object": ["encoding", "x"], "pubsub": ["numpat"], "script": ["kill"],
+               "xgroup": ["destroy", "x", "x"], "xinfo": ["stream", "x"]}
 EVERYWHERE = {"listLocks", "breakLock", "listQueues", "purgeQueue", "redriveQueue", "peek", "cancelMessage", "getLine"}
 
 

@@ -62,8 +62,8 @@ extension CacheHome {
         wanted = mapped.flatMap(entry(towards:))
     }
 
-    /// The map is more than a beginning ahead only if the disks of the shard were put back to an earlier time. The shard
-    /// catches up first, so that each slot has one owner again. The keys of a slot that it has to claim are lost.
+    /// The map is more than a beginning ahead only if the disks of the shard were put back to an earlier time. The
+    /// shard catches up first, so that each slot has one owner again. The keys of a slot that it has to claim are lost.
     private func entry(towards mapped: ShardSlots) -> SlotCommand? {
         let count = mapped.layout.places.count
         let present = slots ?? ShardSlots(own: mapped.own, layout: KeyLayout(slots: count))
