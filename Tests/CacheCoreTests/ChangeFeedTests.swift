@@ -49,9 +49,36 @@ struct ChangeFeedTests {
         let missed = copies.indices.filter { pair.round(copies: copies[$0]).hasMissed }
         #expect(missed == [0, 3, 9, 10])
         pair.feeds = ChangeFeeds()
-        pair.subscriber.beginEpoch()
+        var effects = RequestorEffects()
+        pair.subscriber.beginEpoch(isOfSameTerm: true, &effects)
+        #expect(effects.hasNewFeed, "a home that knows no causes forgets its subscribers")
         #expect(!pair.subscriber.isConfirmed && !pair.subscriber.isFed)
         #expect(pair.round([CacheKey("k")]) == ([CacheKey("k")], true))
+    }
+
+    @Test("the reports go on through the epochs of one term, and a change waits until its epoch opens")
+    func epochs() {
+        var lone = LoneHome()
+        var subscriber = ChangeSubscriber()
+        var node = RequestorEffects()
+        func relay(_ body: (inout CacheHome, HomeContext, inout HomeEffects) -> Void) {
+            lone.step { home, context, effects in
+                body(&home, context, &effects)
+                for case (_, .changes(let report)) in effects.send { subscriber.receive(report, &node) }
+            }
+        }
+        subscriber.want([[]], withCauses: true)
+        subscriber.tick(.zero, every: .milliseconds(1), &node)
+        for request in node.send { relay { $0.receive(LoneHome.member, request, $1, into: &$2) } }
+        relay { $0.removeAll(by: [], $1, into: &$2) }
+        subscriber.beginEpoch(isOfSameTerm: true, &node)
+        relay { $0.noteChanges([ChangedKey(CacheKey("k"))], into: &$2) }
+        #expect(node.changed.isEmpty)
+        relay { $0.receive(LoneHome.member, .synchronised(view: CacheView()), $1, into: &$2) }
+        #expect(node.changed.map(\.key) == [CacheKey("k")] && !node.hasMissedChanges && !node.hasNewFeed)
+        lone.lead()
+        subscriber.beginEpoch(isOfSameTerm: false, &node)
+        #expect(node.hasNewFeed && !lone.home.wantsChanges)
     }
 
     @Test("many or long prefixes give way to few short ones that cover them")

@@ -134,6 +134,7 @@ extension CacheHome {
         hash.add(horizon)
         hash.add(evictor.pendingBytes << 16 | gatheredEvictions.count << 8 | agreement.otherPolicies.count)
         for feed in feeds.feeds { hash.add(feed.sequence) }
+        hash.add(feeds.withheld.count)
         hash.add(expiries.earliest?.nanoseconds ?? 0)
         hash.add(history.lastWriter(SmallWorld.key.hash)?.rawValue ?? 0)
         hash.add(history.isShared(SmallWorld.key.hash))

@@ -184,13 +184,13 @@ package protocol CacheTracker: AnyObject {
     func invalidateAll()
     /// A key under one of its prefixes has changed.
     func note(_ change: ChangedKey)
-    /// A home has begun to report such changes.
-    func noteFirstReport()
+    /// A home begins an epoch, as for a flush. Copies must go, but no report of a change is lost.
+    func noteNewEpoch()
 }
 
 extension CacheTracker {
     package func note(_ change: ChangedKey) { invalidate(change.key) }
-    package func noteFirstReport() { invalidateAll() }
+    package func noteNewEpoch() { invalidateAll() }
 }
 
 /// What differs between two hits if the key has changed between them.

@@ -93,6 +93,14 @@ def test_a_subscriber_that_may_have_missed_events_is_closed():
             heard.reply()
 
 
+def test_a_subscriber_outlasts_flushes_and_hears_of_each_write_between_them(cluster):
+    heard, client = listener(cluster[1], "SUBSCRIBE", "__keyevent@0__:set"), cluster[0].resp()
+    for number in range(20):
+        client.must("SET", number, 1)
+        client.must("FLUSHDB")
+    same(sorted(int(heard.reply()[2]) for _ in range(20)), list(range(20)))
+
+
 def test_sharded_channels_have_names_and_counts_of_their_own(cluster, real):
     def talk(client, heard):
         found = [heard(*line.split()) for line in ("HELLO 3", "SUBSCRIBE news", "PSUBSCRIBE n*", "SSUBSCRIBE news")][1:]

@@ -9,6 +9,7 @@ extension CacheHome {
         guard newer.version > view.version else { return }
         let known = view
         view = newer
+        feeds.forget { !newer.contains($0) }
         guard phase != .idle else { return }
         if let own, !view.contains(own) { return rest() }
         for member in view.members where !known.contains(member) {
@@ -16,7 +17,6 @@ extension CacheHome {
         }
         newcomers.removeAll { !view.contains($0) }
         agreement.keepMembers(of: newer)
-        feeds.forget { !newer.contains($0) }
         verdicts.forget { view.contains($0) }
         for member in unsynchronised.keys where !view.contains(member) { unsynchronised[member] = nil }
     }

@@ -113,6 +113,7 @@ package struct CacheHome: Sendable {
         lastPlaced = 0
         lastApplied = 0
         lastPrepare = 0
+        feeds = ChangeFeeds()
         rest()
     }
 
@@ -122,6 +123,7 @@ package struct CacheHome: Sendable {
         admitted = AdmittedBytes()
         drainedTo = .max
         mover = SlotMover()
+        feeds = ChangeFeeds()
         rest()
     }
 
@@ -198,9 +200,10 @@ package struct CacheHome: Sendable {
         effects.send.append((member, .synchronise(view: leavesOut(.hiddenViews) ? CacheView() : view)))
     }
 
-    /// Forgets everything: whoever waits asks the next epoch, with the same numbers.
+    /// Forgets the epoch: whoever waits asks the next epoch, with the same numbers.
     mutating func rest() {
         phase = .idle
+        withholdUntoldChanges()
         if directory.count > configuration.maxSlice { discarded.append(directory) }
         directory = KeyTable()
         history = LineHistory(cells: configuration.historyCells)
@@ -216,7 +219,6 @@ package struct CacheHome: Sendable {
         admitted.place(at: lastPlaced)
         roomWaiters = []
         agreement = StoreAgreement()
-        feeds = ChangeFeeds()
         newcomers = []
         unsynchronised = OrderedMap()
         restoring = 0
@@ -265,6 +267,7 @@ package struct CacheHome: Sendable {
         guard phase == .synchronising, newcomers.isEmpty, unsynchronised.isEmpty, restoring == 0, !hasUnapplied
         else { return }
         phase = .active
+        feeds.tell(exchange(&feeds.withheld, with: []), into: &effects)
         let waiting = stalled
         stalled = []
         for (from, request) in waiting {

@@ -36,14 +36,14 @@ package struct ChangeReport: Sendable, Equatable {
 
     /// The number of the subscription that the home has.
     var subscription: UInt64
-    /// The position among this epoch's reports to the node, from 1. A gap shows a lost report.
+    /// The position among this term's reports to the node, from 1. A gap shows a lost report.
     var sequence: UInt64
     package var keys: [CacheKey]
     /// Those of each key, or none.
     var causes: [ChangeCauses] = []
 }
 
-/// A home's subscribers in one epoch.
+/// A home's subscribers in one term.
 struct ChangeFeeds: Sendable {
     struct Feed {
         let member: CacheMember
@@ -59,6 +59,8 @@ struct ChangeFeeds: Sendable {
     }
 
     private(set) var feeds: [Feed] = []
+    /// The changes that wait until an epoch opens, in which nobody has an old value.
+    var withheld: [ChangedKey] = []
 
     var isWanted: Bool { feeds.contains { !$0.subscription.prefixes.isEmpty } }
 
@@ -88,6 +90,7 @@ extension CacheHome {
 
     /// Must precede `applied`. A client that heard of a change too early could fetch the old value again, and keep it.
     package mutating func noteChanges(_ changes: [ChangedKey], into effects: inout HomeEffects) {
+        guard phase == .active else { return feeds.withheld += changes }
         var settled: [ChangedKey] = []
         for change in changes {
             let place = directory.find(change.key)
@@ -103,6 +106,14 @@ extension CacheHome {
             }
         }
         feeds.tell(settled, into: &effects)
+    }
+
+    /// Keeps the changes whose invalidations an ending epoch no longer waits for.
+    mutating func withholdUntoldChanges() {
+        guard feeds.isWanted else { return }
+        for (_, key) in open {
+            feeds.withheld += directory.find(key).flatMap { directory[$0].lineOperation?.untoldChanges } ?? []
+        }
     }
 
     /// A write that began before the subscription has left its sender the old line.

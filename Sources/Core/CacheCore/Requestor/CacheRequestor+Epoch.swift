@@ -16,6 +16,7 @@ extension CacheRequestor {
         if view.version > self.view.version { self.view = view }
         if own != member {
             dropLines(now, &effects)
+            subscriber.beginEpoch(isOfSameTerm: false, &effects)
             member = own
             epoch = .none
             home = nil
@@ -39,7 +40,6 @@ extension CacheRequestor {
         lines = LineTable(policy: configuration.policy)
         flushes = KeyTable()
         hints = []
-        subscriber.beginEpoch()
         effects.isCleared = true
         for place in lineOperations.places {
             let data = saved[lineOperations.key(place)]
@@ -83,6 +83,7 @@ extension CacheRequestor {
         if newEpoch > epoch || home != from {
             statistics.synchronisations += 1
             dropLines(now, &effects)
+            subscriber.beginEpoch(isOfSameTerm: newEpoch.term == epoch.term && home == from, &effects)
             epoch = newEpoch
             home = from
         }

@@ -8,15 +8,16 @@ package struct ChangeSubscriber: Sendable {
     private static let patience = 4
 
     private var wanted = PrefixSubscription()
-    /// The number of the subscription that this epoch's home has confirmed.
+    /// The number of the subscription that the home has confirmed.
     private var confirmed: UInt64 = 0
     private var sequence: UInt64 = 0
     private var renewAt = Instant.zero
     private var unanswered = 0
+    private var isEpochNew = true
 
     /// Whether the home reports the changes under all wanted prefixes.
     package var isConfirmed: Bool { confirmed == wanted.number }
-    /// Whether this epoch's home reports changes at all, which one of an older version does not.
+    /// Whether the home reports changes at all, which one of an older version does not.
     package var isFed: Bool { sequence > 0 }
     var isIdle: Bool { wanted.prefixes.isEmpty && isConfirmed }
 
@@ -28,8 +29,15 @@ package struct ChangeSubscriber: Sendable {
         renewAt = .zero
     }
 
-    mutating func beginEpoch() {
-        (confirmed, sequence, renewAt, unanswered) = (wanted.prefixes.isEmpty ? wanted.number : 0, 0, .zero, 0)
+    /// A home that knows causes also goes on with its reports from one epoch of its term to the next.
+    mutating func beginEpoch(isOfSameTerm: Bool, _ effects: inout RequestorEffects) {
+        renewAt = .zero
+        unanswered = 0
+        isEpochNew = true
+        guard !isOfSameTerm || !wanted.wantsCauses else { return }
+        confirmed = wanted.prefixes.isEmpty ? wanted.number : 0
+        sequence = 0
+        effects.hasNewFeed = true
     }
 
     mutating func tick(_ now: Instant, every interval: Interval, _ effects: inout RequestorEffects) {
@@ -41,11 +49,8 @@ package struct ChangeSubscriber: Sendable {
 
     mutating func receive(_ report: ChangeReport, _ effects: inout RequestorEffects) {
         guard report.sequence > sequence else { return }
-        if !isFed {
-            effects.hasFirstReport = true
-        } else if report.sequence > sequence + 1 {
-            effects.hasMissedChanges = true
-        }
+        if exchange(&isEpochNew, with: false) { effects.hasFirstReport = true }
+        if isFed, report.sequence > sequence + 1 { effects.hasMissedChanges = true }
         (confirmed, sequence, unanswered) = (report.subscription, report.sequence, 0)
         for (place, key) in report.keys.enumerated() {
             effects.changed.append(ChangedKey(key, causes: place < report.causes.count ? report.causes[place] : []))

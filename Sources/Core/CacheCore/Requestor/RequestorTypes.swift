@@ -10,24 +10,26 @@ package struct CacheCall: Sendable {
         package static func write(_ operation: CacheOperation, _ durability: CacheDurability, token: UInt64) -> Kind {
             .write(WritePayload(operation, token: token), durability)
         }
+
+        fileprivate var bytes: Int {
+            guard case .write(let payload, _) = self else { return 0 }
+            if payload.earlier.isEmpty, case .set(let value, _, .always, _) = payload.operation { return value.count }
+            return payload.earlier.reduce(payload.operation.argumentBytes) { $0 + $1.argumentBytes }
+        }
     }
 
     /// Names the caller; chosen by the shell.
     package var token: UInt64
-    package var kind: Kind
+    package let kind: Kind
     package var deadline: Instant
+    /// What a write keeps in memory while it waits.
+    let bytes: Int
 
     package init(token: UInt64, kind: Kind, deadline: Instant) {
         self.token = token
         self.kind = kind
         self.deadline = deadline
-    }
-
-    /// What a write keeps in memory while it waits.
-    var bytes: Int {
-        guard case .write(let payload, _) = kind else { return 0 }
-        if payload.earlier.isEmpty, case .set(let value, _, .always, _) = payload.operation { return value.count }
-        return payload.earlier.reduce(payload.operation.argumentBytes) { $0 + $1.argumentBytes }
+        bytes = kind.bytes
     }
 }
 
@@ -60,6 +62,8 @@ package struct RequestorEffects: Sendable {
     /// The keys whose changes concern those who follow prefixes, and whether some may be missing.
     package var changed: [ChangedKey] = []
     package var hasMissedChanges = false
+    /// Whether the reports begin anew with the clearing, so that any change may be missing.
+    package var hasNewFeed = false
     /// Whether the home of this epoch has begun to report. What it did before is not known.
     package var hasFirstReport = false
     /// Unlogged writes of the mode `local`: to be on this node's disk before their callers are answered.
@@ -124,6 +128,7 @@ package struct RequestorEffects: Sendable {
         changed.clear()
         hasFirstReport = false
         hasMissedChanges = false
+        hasNewFeed = false
         isCleared = false
         journal.clear()
         settled.clear()

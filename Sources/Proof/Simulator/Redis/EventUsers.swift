@@ -69,8 +69,7 @@ final class EventUsers {
     }
 
     private func close(_ listener: Listener) {
-        let hasReason = users.flushes.isUnderWay || !users.isCalm(since: world.now)
-        world.violations.expect(hasReason, .channels, "events are given up without a fault or a flush")
+        world.violations.expect(!users.isCalm(since: world.now), .channels, "events are given up without a fault")
         listener.feed?.end()
         listeners.removeAll { $0 === listener }
     }

@@ -16,8 +16,6 @@ struct FlushRule {
 
     private var flushes: [Flush] = []
 
-    var isUnderWay: Bool { !flushes.isEmpty }
-
     mutating func noteBegin(of call: RedisCall) {
         switch call.batches[0].steps[0].command.request {
         case .removeAll: flushes.append(Flush(call: call, databases: .all))

@@ -53,7 +53,8 @@ extension LoopCache {
     func tellOfWrite(_ key: CacheKey) { tellTrackers([.key(key), .change(ChangedKey(key))]) }
 
     func tellTrackers(_ effects: RequestorEffects, of stripe: CacheStripe) {
-        var news: [TrackerTable.Departure] = effects.isCleared ? [.shard(stripe.shard)] : []
+        var news: [TrackerTable.Departure] =
+            effects.isCleared ? [.shard(stripe.shard, keepsFeed: !effects.hasNewFeed)] : []
         if effects.hasMissedChanges { news.append(.unknownChanges) }
         if effects.hasFirstReport { news.append(.firstReport) }
         news += effects.departed.map { .key($0) } + effects.changed.map { .change($0) }
@@ -74,7 +75,7 @@ extension LoopCache {
         for (tracker, keys) in tracking.take(departure, slotsOf: routes.slots(seenAt:)) {
             switch (departure, keys) {
             case (.change(let change), _): tracker.note(change)
-            case (.firstReport, _): tracker.noteFirstReport()
+            case (.firstReport, _), (.shard(_, keepsFeed: true), nil): tracker.noteNewEpoch()
             case (_, nil): tracker.invalidateAll()
             case (_, let keys?): for key in keys { tracker.invalidate(key) }
             }

@@ -11,7 +11,7 @@ struct TrackerTable {
         /// A change that concerns those who follow prefixes, or changes that they may have missed.
         case change(ChangedKey), unknownChanges, firstReport
         /// The shard's home has moved, or begins anew.
-        case shard(ShardID)
+        case shard(ShardID, keepsFeed: Bool = false)
         /// The node's lease is lost.
         case everything
     }
@@ -62,7 +62,7 @@ struct TrackerTable {
             let name = change.key.name
             return prefixes.filter { name.starts(with: $0.prefix) }.map { ($0.tracker, [change.key]) }
         case .unknownChanges, .firstReport: return watchers
-        case .shard(let shard): return slotsOf(shard).flatMap { take(slot: $0) } + watchers
+        case .shard(let shard, _): return slotsOf(shard).flatMap { take(slot: $0) } + watchers
         case .everything:
             let told = known.values.filter { keysOf[ObjectIdentifier($0)]?.isEmpty == false }
             keys = Array(repeating: [:], count: keys.count)

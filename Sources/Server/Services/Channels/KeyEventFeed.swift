@@ -20,8 +20,7 @@ package final class KeyEventFeed {
         func note(_ change: ChangedKey) { feed?.post(change) }
         func invalidate(_ key: CacheKey) {}
         func invalidateAll() { feed?.noteGap() }
-        /// The first report of a home ends no gap, since a subscription waits for it.
-        func noteFirstReport() {}
+        func noteNewEpoch() {}
     }
 
     /// The comparisons that the patterns of a connection may take for each byte of an event's channel.
