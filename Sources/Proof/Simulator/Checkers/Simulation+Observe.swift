@@ -114,7 +114,9 @@ extension Simulation {
         guard role == .leader, old.role != .leader || old.term != term else { return }
         probes.hit(.leaderElected)
         // A handover to a node with a slow disk may end in an ordinary election.
-        if checkers.openHandOvers.removeValue(forKey: shard) == nil, old.hasMissedLeader { probes.hit(.leaderMissed) }
+        if checkers.openHandOvers[shard] == nil, old.hasMissedLeader { probes.hit(.leaderMissed) }
+        // Nor has it ended if the voters must time out before they can hear of the winner.
+        if network.weather.extraDelay * 2 < swarm.electionMin { checkers.openHandOvers[shard] = nil }
         violations.expect(
             probes[.leaderMissed] <= swarm.maxElections,
             .liveness,
