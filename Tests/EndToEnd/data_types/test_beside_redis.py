@@ -77,3 +77,11 @@ def test_random_commands_get_the_replies_of_redis(cluster, real, seed):
         assert contents(client) == contents(real)
     for place in "replica", "leader":
         assert sum(metric(node, f'cache_collection_looks_total{{place="{place}"}}') for node in cluster)
+
+
+def test_a_small_sorted_set_is_scanned_in_the_order_of_redis(node, real):
+    def scan(client):
+        client.must("ZADD", "ranks", *(word for number in range(100) for word in (number % 7 - 3, f"m{number}")))
+        return client("ZSCAN", "ranks", 0)
+
+    same(scan(node.resp()), scan(real))

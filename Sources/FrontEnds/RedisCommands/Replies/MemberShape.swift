@@ -74,6 +74,9 @@ extension MemberShape {
         }
     }
 
+    /// Redis scans a sorted set of up to so many members in the order of scores, and some libraries rely on that.
+    private static let orderedMembers = 128
+
     /// Writes the reply, given what the program has returned.
     package func write(_ answers: [CollectionAnswer], keys: [[UInt8]], into sink: inout some ReplySink) {
         let shape = self
@@ -95,6 +98,16 @@ extension MemberShape {
         case (.values(let values), _):
             let part = sink.begin(shape, count: values.count)
             for value in values { value?.withUnsafeBytes { sink.write(part, name: $0, value: $0) } ?? sink.null() }
+        case (.page(let members, next: 0), .array(.nameAndScoreText)) where members.count <= Self.orderedMembers:
+            sink.array(2)
+            sink.write(text: "0")
+            sink.array(2 * members.count)
+            // The bytes of scores sort as their numbers do.
+            for member in members.all.sorted(by: { ($0.value + $0.name).lexicographicallyPrecedes($1.value + $1.name) })
+            {
+                sink.bulk(member.name)
+                sink.bulk(Score(bytes: member.value).digits)
+            }
         case (.page(let members, let next), _):
             sink.array(2)
             sink.write(text: String(next))
