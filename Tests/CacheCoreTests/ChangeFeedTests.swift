@@ -25,7 +25,7 @@ struct ChangeFeedTests {
                 #expect(report.keys.count <= ChangeReport.maxKeys)
                 for _ in 0..<copies { subscriber.receive(report, &node) }
             }
-            return (node.changed.map(\.key), node.hasMissedChanges || node.hasFirstReport)
+            return (node.changed.map(\.key), node.hasMissedChanges || node.hasLateChanges)
         }
     }
 
@@ -54,6 +54,15 @@ struct ChangeFeedTests {
         #expect(effects.hasNewFeed, "a home that knows no causes forgets its subscribers")
         #expect(!pair.subscriber.isConfirmed && !pair.subscriber.isFed)
         #expect(pair.round([CacheKey("k")]) == ([CacheKey("k")], true))
+    }
+
+    @Test("a home that is only late has lost no change")
+    func late() {
+        var pair = Pair()
+        var node = RequestorEffects()
+        pair.round()
+        for step in 2...20 { pair.subscriber.tick(.zero + .milliseconds(UInt64(step)), every: .milliseconds(1), &node) }
+        #expect(node.hasLateChanges && !node.hasMissedChanges)
     }
 
     @Test("the reports go on through the epochs of one term, and a change waits until its epoch opens")

@@ -184,13 +184,13 @@ package protocol CacheTracker: AnyObject {
     func invalidateAll()
     /// A key under one of its prefixes has changed.
     func note(_ change: ChangedKey)
-    /// A home begins an epoch, as for a flush. Copies must go, but no report of a change is lost.
-    func noteNewEpoch()
+    /// A home is silent or begins an epoch, as for a flush. Copies must go, but no report of a change is lost.
+    func noteLateChanges()
 }
 
 extension CacheTracker {
     package func note(_ change: ChangedKey) { invalidate(change.key) }
-    package func noteNewEpoch() { invalidateAll() }
+    package func noteLateChanges() { invalidateAll() }
 }
 
 /// What differs between two hits if the key has changed between them.

@@ -42,14 +42,18 @@ package struct ChangeSubscriber: Sendable {
 
     mutating func tick(_ now: Instant, every interval: Interval, _ effects: inout RequestorEffects) {
         guard !isIdle, now >= renewAt else { return }
-        if isFed, unanswered >= Self.patience { (unanswered, effects.hasMissedChanges) = (0, true) }
+        // A busy home loses nothing by being late. If a report is lost, the next one shows it.
+        if isFed, unanswered >= Self.patience {
+            unanswered = 0
+            effects.hasLateChanges = true
+        }
         (renewAt, unanswered) = (now + interval, unanswered + 1)
         effects.send.append(.subscribe(wanted))
     }
 
     mutating func receive(_ report: ChangeReport, _ effects: inout RequestorEffects) {
         guard report.sequence > sequence else { return }
-        if exchange(&isEpochNew, with: false) { effects.hasFirstReport = true }
+        if exchange(&isEpochNew, with: false) { effects.hasLateChanges = true }
         if isFed, report.sequence > sequence + 1 { effects.hasMissedChanges = true }
         (confirmed, sequence, unanswered) = (report.subscription, report.sequence, 0)
         for (place, key) in report.keys.enumerated() {

@@ -64,8 +64,8 @@ package struct RequestorEffects: Sendable {
     package var hasMissedChanges = false
     /// Whether the reports begin anew with the clearing, so that any change may be missing.
     package var hasNewFeed = false
-    /// Whether the home of this epoch has begun to report. What it did before is not known.
-    package var hasFirstReport = false
+    /// Whether copies may be older than the reports say, as at the start of an epoch or while the home is silent.
+    package var hasLateChanges = false
     /// Unlogged writes of the mode `local`: to be on this node's disk before their callers are answered.
     package var journal: [JournalledWrite] = []
     /// Up to these versions the log has what this node wrote without it, or (`isStored` false) has somebody's later
@@ -126,7 +126,7 @@ package struct RequestorEffects: Sendable {
         completed.clear()
         departed.clear()
         changed.clear()
-        hasFirstReport = false
+        hasLateChanges = false
         hasMissedChanges = false
         hasNewFeed = false
         isCleared = false

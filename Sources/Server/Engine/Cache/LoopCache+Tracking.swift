@@ -56,7 +56,7 @@ extension LoopCache {
         var news: [TrackerTable.Departure] =
             effects.isCleared ? [.shard(stripe.shard, keepsFeed: !effects.hasNewFeed)] : []
         if effects.hasMissedChanges { news.append(.unknownChanges) }
-        if effects.hasFirstReport { news.append(.firstReport) }
+        if effects.hasLateChanges { news.append(.lateChanges) }
         news += effects.departed.map { .key($0) } + effects.changed.map { .change($0) }
         if !effects.departed.isEmpty, !stripe.requestor.withLock({ $0.subscriber.isFed }) {
             news += effects.departed.map { .change(ChangedKey($0)) }
@@ -75,7 +75,7 @@ extension LoopCache {
         for (tracker, keys) in tracking.take(departure, slotsOf: routes.slots(seenAt:)) {
             switch (departure, keys) {
             case (.change(let change), _): tracker.note(change)
-            case (.firstReport, _), (.shard(_, keepsFeed: true), nil): tracker.noteNewEpoch()
+            case (.lateChanges, _), (.shard(_, keepsFeed: true), nil): tracker.noteLateChanges()
             case (_, nil): tracker.invalidateAll()
             case (_, let keys?): for key in keys { tracker.invalidate(key) }
             }

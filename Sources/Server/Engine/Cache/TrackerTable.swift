@@ -9,7 +9,7 @@ struct TrackerTable {
     enum Departure: Sendable {
         case key(CacheKey)
         /// A change that concerns those who follow prefixes, or changes that they may have missed.
-        case change(ChangedKey), unknownChanges, firstReport
+        case change(ChangedKey), unknownChanges, lateChanges
         /// The shard's home has moved, or begins anew.
         case shard(ShardID, keepsFeed: Bool = false)
         /// The node's lease is lost.
@@ -61,7 +61,7 @@ struct TrackerTable {
         case .change(let change):
             let name = change.key.name
             return prefixes.filter { name.starts(with: $0.prefix) }.map { ($0.tracker, [change.key]) }
-        case .unknownChanges, .firstReport: return watchers
+        case .unknownChanges, .lateChanges: return watchers
         case .shard(let shard, _): return slotsOf(shard).flatMap { take(slot: $0) } + watchers
         case .everything:
             let told = known.values.filter { keysOf[ObjectIdentifier($0)]?.isEmpty == false }

@@ -20,7 +20,7 @@ package final class KeyEventFeed {
         func note(_ change: ChangedKey) { feed?.post(change) }
         func invalidate(_ key: CacheKey) {}
         func invalidateAll() { feed?.noteGap() }
-        func noteNewEpoch() {}
+        func noteLateChanges() {}
     }
 
     /// The comparisons that the patterns of a connection may take for each byte of an event's channel.
