@@ -38,7 +38,8 @@ extension Application {
     /// A consumer takes orders, reconnects, and closes without settling them. No shard may know it afterwards.
     func borrowOrders(_ job: Job) {
         let queue = orders.queue
-        let id = Name("borrower\(jobs)")
+        lastBorrower = max(jobs, lastBorrower + 1)
+        let id = Name("borrower\(lastBorrower)")
         perform(.openConsumer(queue, OpenConsumer(id: id, ttlMilliseconds: 2_000)), in: job) { [unowned self] in
             guard case .consumerOpened = $0 else { return }
             var receive = Receive(queue: queue, count: 2)

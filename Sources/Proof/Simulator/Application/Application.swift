@@ -24,6 +24,8 @@ final class Application {
     var orders = OrderLedger(queue: "")
     var counters: [Counter] = []
     private(set) var jobs = 0
+    /// The number in the name of the last consumer. Jobs that have waited together must not share one.
+    var lastBorrower = 0
     private var lives = 0
 
     /// Whether no request has an excuse.
