@@ -171,5 +171,6 @@ def test_the_margin_falls_with_each_lost_node(cluster):
     report = cluster.finds(1, "failure nodes: node-1 .*Start the node", "failure quorum: All 2 shards have no majority",
                            "failure services: No running node serves 'queues'", "ok space")
     same(margins(report), [-1, -1])
+    assert "--without-quorum" in str(report) and "syncline cluster" not in str(report), report
     first.kill()
     cluster.finds(123, f"failure nodes: .*{first.http_port}")

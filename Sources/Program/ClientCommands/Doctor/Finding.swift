@@ -16,7 +16,16 @@ struct Finding: Encodable, Sendable {
     let status: Status
     let nodes: [String]
     let message: String
-    let remedy: String?
+    var remedy: String?
+
+    /// The finding without the advice to change the cluster, which only a majority can do.
+    fileprivate var withoutChanges: Finding {
+        var finding = self
+        let sentences = remedy?.split(separator: ". ").filter { !$0.contains("'syncline cluster ") } ?? []
+        let text = sentences.joined(separator: ". ")
+        finding.remedy = text.isEmpty ? nil : text.hasSuffix(".") ? text : text + "."
+        return finding
+    }
 }
 
 extension Finding.Check {
@@ -44,6 +53,7 @@ struct DoctorReport: Encodable {
     let shards: [ShardQuorum]
 
     init(_ findings: [Finding], shards: [ShardQuorum]) {
+        let findings = shards.contains { $0.margin < 0 } ? findings.map(\.withoutChanges) : findings
         self.findings = Finding.Check.allCases.flatMap { check in findings.filter { $0.check == check } }
         self.shards = shards
         status = [Finding.Status.failure, .warning].first(where: findings.map(\.status).contains) ?? .ok

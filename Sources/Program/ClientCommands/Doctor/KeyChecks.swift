@@ -12,6 +12,7 @@ enum KeyChecks {
         let active = newest.status.nodes.count { $0.membership == "active" }
         let wanted = Set(slots.map(\.wanted))
         let spreading = "'syncline cluster set key-shards=\(slots.count)'"
+        guard newest.status.level ?? 1 >= ClusterMap.pieceLevel else { return [check.ok(message)] }
         if wanted.count == 1, slots.count > 1, let leader = wanted.first.flatMap(newest.shard)?.leader,
             let load = survey[leader].flatMap({ ThreadLoad($0, since: earlier) }), load.wantedSetting == "loops"
         {
@@ -25,7 +26,7 @@ enum KeyChecks {
         // It is no warning, since an upgrade must not change the doctor's exit status.
         let mayGather =
             settings.keyShards == 0 && wanted.count > 1 && active <= settings.replicas
-            && newest.status.level ?? 1 >= ClusterMap.pieceLevel && newest.metrics["cache_memory_connected"] ?? 0 == 0
+            && newest.metrics["cache_memory_connected"] ?? 0 == 0
         let advice = "Each node holds them all, so transactions are faster after 'syncline cluster set key-shards=1'."
         return [check.found(.ok, [], message, remedy: mayGather ? advice : nil)]
     }

@@ -18,7 +18,9 @@ enum MemberChecks {
         var findings: [Finding] = []
         if !down.isEmpty {
             // The nodes of a lost zone stay members after their copies have been rebuilt.
-            let next = missing > 0 ? remedy : "Bring the nodes back, or give them up with 'syncline cluster remove'."
+            let next =
+                missing > 0 || !hasRoom
+                ? remedy : "Bring the nodes back, or give them up with 'syncline cluster remove'."
             findings.append(check.found(.warning, down, "The cluster counts \(down.listed) as down.", remedy: next))
         }
         if missing > 0 {

@@ -45,8 +45,14 @@ struct NetworkChecks: Sendable {
             await accepts(member.address)
             ? "Its peer port is open, so the process may be frozen or refused by its peers. Read its log."
             : "Start the node. If it runs, read its log and check the network to \(member.address). "
-                + "If it is gone for good, run 'syncline cluster remove \(name)'."
+                + "If it is gone for good, \(isReplaceable ? "" : "add a node and ")"
+                + "run 'syncline cluster remove \(name)'."
         return check.found(.failure, [name], message, remedy: known ?? remedy)
+    }
+
+    /// Whether enough nodes run to hold all replicas, without which none can be removed.
+    private var isReplaceable: Bool {
+        survey.members.count(where: \.isConnected) >= survey.newest?.status.settings?.replicas ?? 0
     }
 
     /// Returns nil unless something at the address has answered.

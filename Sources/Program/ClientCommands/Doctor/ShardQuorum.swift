@@ -97,7 +97,10 @@ struct ShardQuorum: Encodable, Sendable {
 
     private var remedy: String {
         let names = missing.keys.sorted().listed
-        return if missing.values.contains("halted") {
+        return if margin < 0, missing.values.contains("down") {
+            "Bring back \(names). If you cannot, save what is left with 'syncline backup --without-quorum FILE' "
+                + "and restore it, as \"A lost majority\" in OPERATING.md says."
+        } else if missing.values.contains("halted") {
             "Read the halted node's log, and then upgrade or rebuild that node."
         } else if missing.values.contains("behind") {
             "Stop no other node before the replicas have caught up. If they do not, check the disk of \(names)."
