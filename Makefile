@@ -185,7 +185,7 @@ transaction-figures: $(BUILT) ## Measure transactions and scripts beside a real 
 	@scripts/setup.sh libraries
 	@$(LIBRARY_RUN).transaction_figures $(ARGS)
 
-cache-figures: $(BUILT) ## Measure the cache's memory, hits, sets and gets beside Redis, or some (ARGS="gets --old path").
+cache-figures: $(BUILT) ## Measure the cache's memory, hits, sets, gets and hot keys, or some (ARGS="gets --old path").
 	@scripts/setup.sh redis
 	@$(RUN).cache_figures $(ARGS)
 

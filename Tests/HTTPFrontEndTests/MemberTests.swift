@@ -225,7 +225,7 @@ struct MemberTests {
         cluster.apply(.leave(FakeCluster.id(0)))
         var accessContext = AccessContext(Authenticator(mode: .required))
         accessContext.login = Login(.principal, "app", [])
-        let node = NodeCaller(accessContext, FakeAdministration(cluster: cluster))
+        let node = NodeRequests(FakeAdministration(cluster: cluster)).caller(accessContext)
         #expect(node.roster().json.text == #"{"cluster_id":null,"state":"draining","nodes":[]}"#)
         #expect(node.maps(bound: 1) == nil)
     }

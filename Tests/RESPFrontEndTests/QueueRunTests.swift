@@ -50,7 +50,7 @@ struct QueueRunTests {
         }
     }
 
-    @Test("plain publishes that are read together are one request, and each is answered, counted and logged")
+    @Test("plain publishes that are read together are one request, and one slow operation, but each is answered")
     func together() throws {
         var configuration = RESPServerConfiguration()
         let log = SlowLog(threshold: .zero, capacity: 99, logger: Logger(label: "test"), counter: Counter("", ""))
@@ -59,7 +59,7 @@ struct QueueRunTests {
         let replies = try send("queue.publish q a|queue.publish q b|QUEUE.PUBLISH q c KEY k|" + publishes(3), talk)
         let ids = replies.compactMap { $0.string.flatMap { MessageID($0) } }
         #expect(ids.count == 6 && ids == ids.sorted() && sizes(talk.port) == [2, 1, 3])
-        #expect(talk.observer.counts.withLock { $0.finished.count } == 6 && log.count == 6)
+        #expect(talk.observer.counts.withLock { $0.finished.count } == 6 && log.count == 3)
         let bodies = try talk.ask("QUEUE.RECEIVE", "q", "COUNT", "9").elements?.compactMap { $0["body"]?.string }
         #expect(bodies == ["a", "b", "c", "m", "m", "m"])
     }

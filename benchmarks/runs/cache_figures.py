@@ -6,6 +6,7 @@ Keys have 16 bytes and values 100. The servers take turns, so that a busy moment
 
 import argparse
 import collections
+import concurrent.futures
 import contextlib
 import itertools
 import pathlib
@@ -220,13 +221,38 @@ def gets(old: str | None, keys: int = 10_000, passes: int = 50) -> None:
             row(case[0], rate(rounds), ratio(rounds, rates[0]))
 
 
+def hot(keys: int = 1_000_000, share: float = 0.05, patience: float = 10) -> None:
+    """Another key becomes hot in each round, so all rounds but the first begin with the last one's samples."""
+    dice = random.Random(1)
+    heading(f"A key with {share:.0%} of the GETs of {keys:,} keys", "Time until it leads the list", "Its share there")
+    with syncline() as server, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        pump(server.ports, batches(SET, keys), OK)
+
+        def wait_for(key: int) -> tuple[float, float]:
+            began = time.monotonic()
+            while time.monotonic() - began < patience:
+                found = server.nodes[0].http("GET", "/v1/cluster/keys?limit=1").json
+                if [each["key"] for each in found["hot"]] == [f"key:{key:012}"]:
+                    return time.monotonic() - began, found["hot"][0]["rate"] / found["request_rate"]
+                time.sleep(0.2)
+            raise AssertionError(f"the key was not named within {patience} s")
+
+        for number, key in enumerate(dice.sample(range(keys), ROUNDS), 1):
+            named = pool.submit(wait_for, key)
+            while not named.done():
+                draws = (key if dice.random() < share else dice.randrange(keys) for _ in itertools.count())
+                pump(server.ports, [encode(GET, itertools.islice(draws, DEPTH)) for _ in range(100)], VALUE)
+            seconds, seen = named.result()
+            row(f"Round {number}", f"{seconds:.1f} s", f"{seen:.1%}")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("parts", nargs="*", help="Any of memory, hits, sets and gets. The default is all.")
+    parser.add_argument("parts", nargs="*", help="Any of memory, hits, sets, gets and hot. The default is all.")
     parser.add_argument("--old", help="An older program, with which the cached GETs are compared.")
     options = parser.parse_args()
     parts: dict[str, Callable[[], None]] = {
-        "memory": memory, "hits": hits, "sets": sets, "gets": lambda: gets(options.old)}
+        "memory": memory, "hits": hits, "sets": sets, "gets": lambda: gets(options.old), "hot": hot}
     if unknown := set(options.parts) - set(parts):
         parser.error(f"there is no part {min(unknown)}; choose from {', '.join(parts)}")
     for name in options.parts or parts:

@@ -192,6 +192,16 @@ groups:
         annotations:
           summary: "A ready message was published over an hour ago."
 
+      # This is an example, for the keys that a job names at /metrics/keys.
+      - alert: SynclineBacklogGrowing
+        expr: >-
+          max by (job, db, key) (syncline_key_length) > 1000
+          and max by (job, db, key) (deriv(syncline_key_length[10m])) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The key {{ $labels.key }} keeps growing."
+
       - alert: SynclineDeadLetters
         expr: sum by (job) (increase(syncline_queue_dead_letters_total[15m])) > 0
         labels: { severity: warning }

@@ -6,7 +6,7 @@ package enum PeerFeature: Sendable {
     case cacheLeave, principals, questions, growth, transactions
     case healthReports, lineage, encryptedPrefixes, bodyRepair
     case zones, sharedSets, databases, changeFeeds, pulses, reluctanceReasons, storeTerms, memoryReluctance
-    case peeks, sharedHolds, collections, pieces, storeReports, writeReports, slotMoves, storedReads
+    case peeks, sharedHolds, collections, pieces, storeReports, writeReports, slotMoves, storedReads, activity
 
     package static let newestVersion: UInt16 = 18
 
@@ -30,7 +30,7 @@ package enum PeerFeature: Sendable {
         case .rules(.ninth): 15
         case .peeks, .sharedHolds: 16
         case .collections: 17
-        case .rules(.tenth), .pieces, .storeReports, .writeReports, .slotMoves, .storedReads: 18
+        case .rules(.tenth), .pieces, .storeReports, .writeReports, .slotMoves, .storedReads, .activity: 18
         }
     }
 }

@@ -32,7 +32,7 @@ package enum Catalogue {
         Section("cluster", .cluster, NodeOperations.cluster + ClusterOperations.all),
         Section("members", .cluster, MemberOperations.all),
         Section("node", .cluster, NodeOperations.node),
-        Section("monitoring", .cluster, MonitoringOperations.all),
+        Section("monitoring", .cluster, MonitoringOperations.all + ActivityOperations.all),
     ]
 }
 

@@ -41,7 +41,11 @@ final class HTTPCall: Sendable {
         }
     }
 
-    func logIfSlow(_ request: ServiceRequest?, _ route: HTTPRoute, took: TimeAmount) {
+    /// Tells the sampling of keys and the slow log of a request that has been answered.
+    func note(_ request: ServiceRequest?, _ route: HTTPRoute, took: TimeAmount) {
+        if services.hotKeys.stride > 0, case .cache(let asked) = request {
+            services.hotKeys.draw(asked, by: accessContext)
+        }
         guard took >= services.configuration.slowLog.threshold, let request else { return }
         services.configuration.slowLog.record(request, as: route.name, by: accessContext, took: took, trace: trace)
     }

@@ -100,7 +100,7 @@ struct HTTPConnection: Sendable {
                 let began = NIODeadline.now()
                 defer {
                     took = .now() - began
-                    call.logIfSlow(request, route, took: took)
+                    call.note(request, route, took: took)
                 }
                 let answer = try await table.run(
                     route,

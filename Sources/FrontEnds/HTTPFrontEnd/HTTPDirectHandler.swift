@@ -190,7 +190,7 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
             reply = error.reply
         }
         let took = NIODeadline.now() - request.began
-        request.call.logIfSlow(operation, request.route, took: took)
+        request.call.note(operation, request.route, took: took)
         services.observer.routeAnswered(request.route.group)
         services.observer.commandFinished(
             request.route.family,

@@ -85,7 +85,7 @@ final class HTTPRoute: Sendable {
         guard let place = pairs.firstIndex(where: { $0.utf8.starts(with: "\(name)=".utf8) }) else { return nil }
         let written = pairs.remove(at: place).utf8.dropFirst(name.utf8.count + 1)
         guard let bytes = PercentEncoding.bytes(written, plusIsBlank: true), !bytes.isEmpty,
-            family == .cache || String(validating: bytes, as: UTF8.self) != nil
+            parameters.contains(where: { $0.json == "key" }) || String(validating: bytes, as: UTF8.self) != nil
         else { throw .wrongType(name, expected: "a percent-encoded name of at least one byte") }
         text = pairs.joined(separator: "&")[...]
         return bytes
@@ -94,19 +94,25 @@ final class HTTPRoute: Sendable {
     private static func members(ofQuery text: Substring, _ fields: [FieldInfo]) throws(BadRequest) -> [JSONValue.Member]
     {
         var members: [JSONValue.Member] = []
-        for pair in text.split(separator: "&", maxSplits: 32) {
+        var lists: [String: [JSONValue]] = [:]
+        for pair in text.split(separator: "&", maxSplits: 128) {
             let parts = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             guard let name = PercentEncoding.decode(parts[0], plusIsBlank: true),
                 let value = PercentEncoding.decode(parts.count > 1 ? parts[1] : "", plusIsBlank: true)
             else { throw .wrongType(String(parts[0].prefix(64)), expected: "percent-encoded UTF-8") }
+            let field = fields.first { $0.json == name }
+            if field?.form == .repeated {
+                lists[name, default: []].append(.string(value))
+                continue
+            }
             guard !members.contains(where: { $0.name == name }) else {
                 throw .wrongType(String(name.prefix(64)), expected: "given once")
             }
             // What is not JSON stays a text, so that the complaint about its type names the field.
-            let isText = fields.first { $0.json == name }?.schema.isText ?? true
+            let isText = field?.schema.isText ?? true
             members.append(.init(name, (isText ? nil : try? JSONParser.parse(value)) ?? .string(value)))
         }
-        return members
+        return members + lists.map { JSONValue.Member($0.key, .array($0.value)) }
     }
 
     func request(_ given: Arguments) throws(Problem) -> ServiceRequest {

@@ -16,6 +16,7 @@ final class HTTPServices: Sendable {
     let observer: any FrontEndObserver
     let metrics: @Sendable () -> String
     let longRequests: LongRequests
+    let hotKeys: HotKeySampler
 
     init(
         configuration: HTTPConfiguration,
@@ -33,6 +34,7 @@ final class HTTPServices: Sendable {
         self.identity = identity
         self.requests = requests
         self.administration = administration
+        hotKeys = administration.activity.hotKeys
         self.observer = observer
         self.metrics = metrics
         self.longRequests = longRequests

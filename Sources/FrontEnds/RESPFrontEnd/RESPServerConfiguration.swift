@@ -52,6 +52,8 @@ package struct RESPServerConfiguration: Sendable {
     package var isSentinelOpen = false
     /// Whether the cluster has reached feature level 7.
     package var isUpgraded: @Sendable () -> Bool = { true }
+    /// The id of the first connection. Each further one gets the next.
+    package var firstClientID: UInt64 = 1
     package var slowLog = SlowLog.disabled
     /// Connections above `maximumClients` that may be open for a moment, to be told why they are refused.
     package static let surplus = 32

@@ -20,6 +20,7 @@ package final class RESPServices: CommandContext {
     let anonymousSeats: Budget
     let observer: any FrontEndObserver
     let registry: ClientRegistry
+    let activity: NodeActivity
     /// Places for connections that are being refused.
     let refusals = Budget(limit: RESPServerConfiguration.surplus / 2)
     let scripts: ScriptStore
@@ -55,7 +56,9 @@ package final class RESPServices: CommandContext {
         encoder = CacheEncoder(channels: channels, clock: wallClock)
         anonymousSeats = Budget(limit: configuration.maximumClients / 2)
         self.observer = observer
-        registry = ClientRegistry(maximumClients: configuration.maximumClients)
+        registry = ClientRegistry(maximumClients: configuration.maximumClients, firstID: configuration.firstClientID)
+        activity = administration.activity
+        activity.attach(registry)
         tracking = TrackingBudget(limit: configuration.trackedKeys)
         self.startedAt = startedAt
         self.logger = logger

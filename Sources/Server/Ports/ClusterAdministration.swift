@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineAccessCore
+package import SynclineCacheCore
 package import SynclineLockCore
 package import SynclinePlacementCore
 package import SynclinePrimitives
@@ -20,9 +21,23 @@ package protocol ClusterAdministration: Sendable {
     func watchMap(_ sink: @escaping @Sendable (ClusterMap, ClusterMap) -> Void) -> @Sendable () -> Void
     func overview() async -> ClusterOverview
     func findLocks(_ search: LockSearch) async -> FoundLocks
+    func largestKeys() async -> (found: LargestKeys, silentNodes: [String])
+    /// Puts a question of the services to all other members. `completion` is called once, on any thread.
+    func askPeers(_ question: [UInt8], completion: @escaping @Sendable ([PeerAnswer]) -> Void)
     /// Returns the shards that the node leads afterwards.
     func drain(_ node: String, _ isDrained: Bool) async throws(AdministrationError) -> [ShardID]
     func assignLeader(of shard: ShardID, to target: String) async throws(AdministrationError)
+}
+
+package struct PeerAnswer: Sendable {
+    package let node: String
+    /// It is empty if the node is gone, too old or too slow.
+    package let payload: [UInt8]
+
+    package init(node: String, payload: [UInt8]) {
+        self.node = node
+        self.payload = payload
+    }
 }
 
 package struct ClusterOverview: Sendable {
@@ -30,6 +45,8 @@ package struct ClusterOverview: Sendable {
     package var nodes: [(member: MemberStatus, report: NodeReport?)] = []
     package var shards: [ShardOverview] = []
     package var growth = ClusterGrowth()
+    /// The node that Sentinel names as the master.
+    package var sentinelNode: String?
 
     package init() {}
 }

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from harness import Refusal
+from harness import Refusal, same
 from support.bank import transaction
 from support.cache import pipeline
 from support.certificates import metric

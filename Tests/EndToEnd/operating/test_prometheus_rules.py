@@ -30,7 +30,7 @@ def configure(cluster):
     config = yaml.safe_load(re.search(r"```yaml\n(.*?)```", (ROOT / "docs/MONITORING.md").read_text(), re.S)[1])
     config["global"] = {"scrape_interval": "1s", "evaluation_interval": "1s"}
     cluster.write("alerts.yml", (FOLDER / "alerts.yml").read_text())
-    for job, grant in zip(config["scrape_configs"], ["read node:*", "read queue:*"], strict=True):
+    for job, grant in zip(config["scrape_configs"], ["read node:*", "read queue:*", "read cache:*"], strict=True):
         job["static_configs"] = [{"targets": [f"{HOST}:{node.http_port}" for node in cluster]}]
         cluster.write(job["tls_config"]["ca_file"], Path(cluster.ca).read_text())
         cluster.write(job["authorization"]["credentials_file"], cluster[0].create_token(job["job_name"], grant))
@@ -87,7 +87,7 @@ def scraped_cluster():
         server = spawn(find("prometheus"), f"--config.file={configure(cluster)}", "--log.level=error",
                        f"--storage.tsdb.path={cluster.path('tsdb')}", f"--web.listen-address={HOST}:{prometheus.port}")
         try:
-            eventually("all targets are scraped", lambda: prometheus.query("sum(up) == 6"))
+            eventually("all targets are scraped", lambda: prometheus.query("sum(up) == 9"))
             yield prometheus
         finally:
             server.kill()
@@ -120,7 +120,7 @@ def test_the_operating_page_lists_each_alert_with_its_severity():
 
 @needs_promtool
 @needs_prometheus
-@pytest.mark.parametrize("path", ["/metrics", "/metrics/queues"])
+@pytest.mark.parametrize("path", ["/metrics", "/metrics/queues", "/metrics/keys?key=a&key=b"])
 def test_the_metrics_pass_the_linter(prometheus, path):
     run(find("promtool"), "check", "metrics", input=prometheus.cluster[0].http("GET", path).text)
 

@@ -17,7 +17,8 @@ TAGS = {"locks": ["sessions", "locks", "semaphores", "elections"], "queues": ["q
 # A wrong subcommand is refused at any node, as a wrong number of arguments is.
 SUBCOMMANDS = {"memory": ["usage", "x"], "object": ["encoding", "x"], "pubsub": ["numpat"], "script": ["kill"],
                "xgroup": ["destroy", "x", "x"], "xinfo": ["stream", "x"]}
-EVERYWHERE = {"listLocks", "breakLock", "listQueues", "purgeQueue", "redriveQueue", "peek", "cancelMessage", "getLine"}
+EVERYWHERE = {"listLocks", "breakLock", "listQueues", "purgeQueue", "redriveQueue", "peek", "cancelMessage", "getLine",
+              "listKeys"}
 
 
 @contextlib.contextmanager

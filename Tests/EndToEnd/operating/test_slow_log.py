@@ -4,6 +4,8 @@
 import pytest
 
 from harness import HOST, Cluster, eventually, same
+from support.bank import transaction
+from support.cache import pipeline
 from support.certificates import lines, logged, metric
 from support.machine_faults import faults, faults_for_a_while
 from support.monitoring import PARENT, SPAN, TRACE, start_monitored
@@ -37,11 +39,45 @@ def test_entries_have_names_and_traces_but_no_values(cluster):
     for protocol in 2, 3:
         found = node.redis(protocol=protocol, decode_responses=False).slowlog_get()
         same([entry["command"].decode() for entry in found],
-             ["GET /v1/queues", "PUT /v1/cache/{key} h", "LOCK.INFO default/l", "QUEUE.PUBLISH q", "MSET k"])
+             ["GET /v1/queues", "PUT /v1/cache/{key} h", "LOCK.INFO default/l", "QUEUE.PUBLISH q", "MSET k other"])
         same(found[-1]["client_address"].decode(), f"{HOST}:{client.socket.getsockname()[1]}")
         assert 0 <= int(client("TIME")[0]) - found[0]["start_time"] < 600
     same([entry["trace_id"] for entry in entries(node)], [None, TRACE, None, TRACE, None])
     assert "s3cret" not in f"{entries(node)}{node.log()}"
+
+
+def test_an_entry_names_the_script_or_the_commands_and_the_first_keys(cluster):
+    client, keys = cluster[0].resp(), [f"k{number}" for number in range(20)]
+    digest = client.must("SCRIPT", "LOAD", "return redis.call('SET', KEYS[1], ARGV[1])")
+    client.must("EVALSHA", digest, 2, "a", "b", "s3cret")
+    transaction(client, ["INCR", "count"], ["RPUSH", "jobs", "s3cret"], ["INCR", "count"])
+    client.must("DEL", *keys)
+    same([entry[3] for entry in client("SLOWLOG", "GET", 3)],
+         [["DEL", *keys[:8], "... (12 more arguments)"], ["EXEC", "INCR,RPUSH", "count", "jobs"],
+          ["EVALSHA", digest, "a", "b"]])
+    newest = cluster[2].http("GET", "/v1/cluster/slowlog").json["operations"]
+    assert any((each["node"], each["names"], each["more_names"]) == ("node-0", keys[:8], 12) for each in newest)
+
+
+def test_a_pipeline_counts_a_stall_once(cluster):
+    client = cluster[1].resp()
+    client.must("SLOWLOG", "RESET")
+    with faults_for_a_while(cluster, "all", sync_ms=150):
+        pipeline(client, [("LPUSH", "stalled", 1), *[("STRLEN", "absent")] * 50])
+    commands = [entry[3][0] for entry in client("SLOWLOG", "GET", -1)]
+    assert "LPUSH" in commands and len(commands) < 10, commands
+
+
+def test_an_answer_that_is_made_in_pieces_is_logged_when_the_last_is(cluster):
+    client = cluster[0].resp()
+    for field in range(10):
+        client.must("HSET", "large", field, "x" * 2**20)
+    client.must("SLOWLOG", "RESET")
+    same(len(client("HGETALL", "large")), 20)
+    [entry] = client("SLOWLOG", "GET")
+    same(entry[3], ["HGETALL", "large"])
+    counted = cluster[0].redis().info("commandstats")["cmdstat_hgetall"]
+    same((counted["calls"], counted["usec"]), (1, entry[2]))
 
 
 @pytest.mark.parametrize("words", ["GET -2", "GET x", "GET 1 2", "LEN 1", "RESET 1", "WHAT", ""])
@@ -52,10 +88,10 @@ def test_wrong_arguments_are_refused(cluster, words):
 def test_entries_names_and_lines_in_the_log_are_bounded(cluster):
     node, client = cluster[0], cluster[0].redis()
     client.set("first", "v")
-    before, last, pipeline = len(lines(node, LINE)), entries(node)[0]["id"], client.pipeline(transaction=False)
+    before, last, batch = len(lines(node, LINE)), entries(node)[0]["id"], client.pipeline(transaction=False)
     for number in range(100):
-        pipeline.set(f"{'k' * 600}{number}", "v")
-    pipeline.execute()
+        batch.set(f"{'k' * 600}{number}", "v")
+    batch.execute()
     same([len(client.slowlog_get(count)) for count in (None, -1, 0, 2**63 - 1)], [10, 16, 0, 16])
     same([entry["id"] - last for entry in entries(node)], list(range(100, 84, -1)))
     same(entries(node)[0]["name"], "k" * 512 + "…")

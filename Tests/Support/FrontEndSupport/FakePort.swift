@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import Synchronization
+import SynclineCacheCore
 import SynclineLockCore
 import SynclinePlacementCore
 import SynclinePrimitives
@@ -92,6 +93,8 @@ struct FakeAdministration: NodeAdministration {
     func backup(_ id: String, _ step: BackupStep) -> BackupProgress { BackupProgress() }
     func overview() -> ClusterOverview { ClusterOverview() }
     func findLocks(_ search: LockSearch) -> FoundLocks { .vacant }
+    func largestKeys() -> (found: LargestKeys, silentNodes: [String]) { (.vacant, []) }
+    func askPeers(_ question: [UInt8], completion: @escaping @Sendable ([PeerAnswer]) -> Void) { completion([]) }
     func drain(_ node: String, _ isDrained: Bool) -> [ShardID] { [] }
     func assignLeader(of shard: ShardID, to target: String) {}
 

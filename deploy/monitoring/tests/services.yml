@@ -130,3 +130,17 @@ tests:
     input_series:
       - { series: 'syncline_cache_seal_failures_total{job="syncline",instance="a"}', values: '7x9' }
     alert_rule_test: [{ alertname: SynclineSealedValuesUnreadable, eval_time: 3m, exp_alerts: [] }]
+
+  - interval: 1m
+    input_series:
+      - { series: 'syncline_key_length{job="syncline-keys",instance="a",db="0",key="celery"}', values: '2000+50x40' }
+    alert_rule_test:
+      - alertname: SynclineBacklogGrowing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: syncline-keys, db: "0", key: celery }
+            exp_annotations: { summary: "The key celery keeps growing." }
+  - interval: 1m
+    input_series:
+      - { series: 'syncline_key_length{job="syncline-keys",instance="a",db="0",key="celery"}', values: '9000-50x40' }
+    alert_rule_test: [{ alertname: SynclineBacklogGrowing, eval_time: 20m, exp_alerts: [] }]

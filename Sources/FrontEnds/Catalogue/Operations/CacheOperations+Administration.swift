@@ -16,7 +16,7 @@ extension CacheOperations {
 
     static let administration: [CacheDefinition] = [
         CacheDefinition("listKeys", "Lists the keys page by page, in no order. A key may be listed twice.")
-            .route(.get, "/v1/keys")
+            .route(.get, "/v1/keys").everywhere
             .takesKeys([cursor, pattern, CommonFields.pageSize]) { given in
                 var scan = CacheScan(cursor: try given[cursor] ?? 0)
                 scan.count = try given[CommonFields.pageSize]

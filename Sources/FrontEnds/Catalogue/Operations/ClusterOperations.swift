@@ -49,7 +49,10 @@ extension ClusterOverview: ReplyFormatted {
     static let view = ReplyFormat<Self>.record(
         members + ClusterGrowth.members.map { $0.of { (all: Self) in all.growth } }
     )
-    private static let members: [Member<Self>] = [.named("nodes", node.list.of(\.nodes)), Member("shards", \.shards)]
+    private static let members: [Member<Self>] = [
+        .named("nodes", node.list.of(\.nodes)), Member("shards", \.shards),
+        Member("sentinel_node", \.sentinelNode, "The node that Sentinel names as the master."),
+    ]
     private static let node = ReplyFormat<Node>.record(identity + [report], named: "NodeOverview")
     private static let identity: [Member<Node>] = MemberStatus.members.map { $0.of { (node: Node) in node.member } }
     private static let report =

@@ -35,19 +35,26 @@ enum MonitoringOperations {
 
 extension SlowOperation: ReplyFormatted {
     static let view = ReplyFormat.record(members, named: "SlowOperation")
-    private static let members: [Member<Self>] = [
+    static let members: [Member<Self>] = [
         Member("id", \.id, "A number that rises by one with each entry until the node restarts."),
         Member("start_unix_ms", \.unixMilliseconds),
         Member("duration_us", \.microseconds),
         Member("command", \.command, "The name of the command, or the method and pattern of the route."),
-        Member("name", \.name, "The first key, queue or lock, or `(hidden)` if the caller may not read it."),
+        Member(
+            "name",
+            { $0.names.first },
+            "The first key, queue or lock, or `(hidden)` if the caller may not read it."
+        ),
         Member(
             "address",
             \.address,
             "The client's address. Without `admin node:*`, it is null for the clients of other principals."
         ),
         Member("principal", \.principal, "The client's principal. It is null where `address` is, and without a token."),
-        Member("trace_id", { $0.trace?.traceID }),
-        Member("span_id", { $0.trace?.spanID }),
+        Member("trace_id", \.traceID),
+        Member("span_id", \.spanID),
+        Member("detail", \.detail, "A script's SHA-1, or the first different commands of an `EXEC`."),
+        Member("names", \.names, "The first different keys, queues or locks."),
+        Member("more_names", \.moreNames, "The number of further ones."),
     ]
 }

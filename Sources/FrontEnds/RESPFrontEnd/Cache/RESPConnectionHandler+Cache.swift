@@ -96,7 +96,7 @@ extension RESPConnectionHandler {
             outcome in
             leader?.riders = []
             let result = leader == nil ? outcome : self.riders.settle(outcome)
-            if case .transacted(let done) = result { self.gate.meter?.spend(operations: done.calls) }
+            self.countWork(in: result)
             self.tracker?.endOwnWrites(request, result)
             self.tracker?.confirmReads(request, result, slot: slot, askedAt: askedAt)
             completion(result)

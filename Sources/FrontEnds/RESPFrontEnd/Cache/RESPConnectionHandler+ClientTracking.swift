@@ -7,6 +7,7 @@ import SynclinePorts
 import SynclinePrimitives
 import SynclineRESP
 import SynclineRedisCommands
+import SynclineServices
 
 // `CLIENT TRACKING` and its kin, with Redis' replies.
 

@@ -24,6 +24,8 @@ final class PlainRun {
     static let maxCommands = 128
 
     let arrived: NIODeadline
+    /// The moment up to which its time has gone into the slow log.
+    var loggedUntil: NIODeadline
     var hits: RESPWriter
     var writes: [Write] = []
     var writtenBytes = 0
@@ -33,6 +35,7 @@ final class PlainRun {
 
     init(arrived: NIODeadline, version: RESPVersion) {
         self.arrived = arrived
+        loggedUntil = arrived
         hits = RESPWriter(version: version)
     }
 }
@@ -66,6 +69,7 @@ extension RESPConnectionHandler {
                 position = command.end
                 taken += 1
                 if command.value != nil { sets += 1 }
+                if tap.draws() { sample(command.key) }
                 next = RESPPlainCommand(bytes, at: position, limits)
             }
         }
@@ -94,6 +98,7 @@ extension RESPConnectionHandler {
                 guard isHit else { return }
                 position = command.end
                 taken += 1
+                if tap.draws() { sample(command.key) }
                 next = RESPPlainField(bytes, at: position, limits)
             }
         }
@@ -101,6 +106,7 @@ extension RESPConnectionHandler {
         output.countAsked(writer.buffer.writerIndex - start)
         drop(taken, bytes: position, last: .hget)
         replies.skip(taken)
+        tally.lookups.add(KeyLookups(found: taken))
         count(.hget, calls: taken, since: input.lastActivity)
     }
 
@@ -111,6 +117,7 @@ extension RESPConnectionHandler {
             return hits.get(command.key) { hit in
                 let before = writer.buffer.readableBytes
                 writer.write(hit)
+                tally.lookups.count(isFound: hit.exists)
                 output.countAsked(writer.buffer.readableBytes - before)
             }
         }
@@ -129,7 +136,7 @@ extension RESPConnectionHandler {
     }
 
     private var takesPlainCommands: Bool {
-        isPlainRead && !isConfined && transaction == nil && !replyMode.silences(replies.endNumber)
+        isPlainRead && !tap.isMonitored && !isConfined && transaction == nil && !replyMode.silences(replies.endNumber)
     }
 
     private func drop(_ commands: Int, bytes: Int, last: CommandID) {
@@ -139,18 +146,6 @@ extension RESPConnectionHandler {
         input.stopClock()
         input.lastCommand = last
         hasUsedKeys = true
-    }
-
-    private func count(_ id: CommandID, calls: Int, since arrival: NIODeadline) {
-        guard calls > 0 else { return }
-        let elapsed = time(since: arrival)
-        tally.count(id, calls: calls, each: elapsed, in: services.figures)
-        services.observer.commandsFinished(
-            .cache,
-            count: calls,
-            frontEnd: .resp,
-            seconds: Double(elapsed.nanoseconds) / 1e9
-        )
     }
 
     // MARK: Several hits
@@ -164,11 +159,13 @@ extension RESPConnectionHandler {
         let needsSecondLook = hits.sharesLines
         var stamps: [HitStamp] = []
         var found = 0
+        var lookups = KeyLookups()
         var room = Self.flushBytes
         writer.array(arguments.count - 1)
         for place in 1..<arguments.count where room >= 0 {
             let isHit = hits.get(arguments[place]) { hit in
                 room -= hit.value.count
+                lookups.count(isFound: hit.exists)
                 if room >= 0 { writer.write(hit) }
                 if needsSecondLook { stamps.append(HitStamp(version: hit.version, exists: hit.exists)) }
             }
@@ -183,6 +180,7 @@ extension RESPConnectionHandler {
             hits.discount(found)
             return false
         }
+        tally.lookups.add(lookups)
         finishWithoutSlot(.mget, writtenFrom: start)
         return true
     }
@@ -240,6 +238,7 @@ extension RESPConnectionHandler {
                 }
                 run.count += 1
                 last = command
+                if tap.draws() { sample(command.key) }
                 // Behind a write in the node's own line, the next command may need no slot at all.
                 if run.count == 1, replies.isEmpty, run.writes.first?.result != nil { break }
                 guard command.end < Self.runBytes, run.hits.buffer.readableBytes < RequestBudget.unit else { break }
@@ -257,7 +256,10 @@ extension RESPConnectionHandler {
 
     private func add(hit command: RESPPlainCommand, to run: PlainRun, _ hits: CacheCaller.Hits?) -> Bool {
         flights.allowsRead(CacheKey.hash(of: command.key, in: database))
-            && hits?.get(command.key) { run.hits.write($0) } == true
+            && hits?.get(command.key) { hit in
+                run.hits.write(hit)
+                tally.lookups.count(isFound: hit.exists)
+            } == true
     }
 
     private func add(set command: RESPPlainCommand, to run: PlainRun, _ cache: CacheCaller) -> Bool {
@@ -272,17 +274,12 @@ extension RESPConnectionHandler {
             flights.change(key, queued: -1)
             guard entry != nil else { return putBackPops() }
             run.writes[place].result = result
-            if case let elapsed = time(since: run.arrived), elapsed >= slowThreshold {
-                let request = CacheRequest.write(
-                    key,
-                    .set(value: [], expiry: expiry, condition: .always, wantsOld: false),
-                    CacheWriteOptions()
-                )
-                services.configuration.slowLog.record(
-                    .cache(request),
-                    as: table[run.writes[place].id].name,
-                    by: caller.accessContext,
-                    took: elapsed
+            if case let took = time(since: max(run.loggedUntil, times.countedUntil)), took >= slowThreshold {
+                run.loggedUntil = caller.now
+                let set = CacheOperation.set(value: [], expiry: expiry, condition: .always, wantsOld: false)
+                let request = CacheRequest.write(key, set, CacheWriteOptions())
+                logIfSlow(
+                    CommandCharge(id: run.writes[place].id, request: .cache(request), names: times.names, took: took)
                 )
             }
             if place == run.answered || replies.hasWaiting { goOnAfterAnswer() }

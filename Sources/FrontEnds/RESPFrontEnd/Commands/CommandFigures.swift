@@ -3,6 +3,7 @@ import NIOCore
 import Synchronization
 import SynclineCatalogue
 import SynclineRedisCommands
+import SynclineServices
 
 /// The calls and bytes of all connections, for `INFO`.
 final class CommandFigures: Sendable {
@@ -11,6 +12,7 @@ final class CommandFigures: Sendable {
         var commands = CommandTable.shared.ids.map { _ in (calls: 0, nanoseconds: 0.0) }
         var inputBytes = 0
         var outputBytes = 0
+        var lookups = KeyLookups()
     }
 
     let totals = Mutex(Totals())
@@ -19,6 +21,7 @@ final class CommandFigures: Sendable {
 /// What one connection has not yet added to the figures. A run of one command costs a single access to them.
 struct CommandTally {
     var inputBytes = 0
+    var lookups = KeyLookups()
     private var id = CommandID.ping
     private var calls = 0
     private var nanoseconds = 0.0
@@ -27,14 +30,13 @@ struct CommandTally {
     mutating func count(
         _ id: CommandID,
         calls: Int,
-        each time: TimeAmount,
+        took time: TimeAmount,
         in figures: @autoclosure () -> CommandFigures
     ) {
-        guard calls > 0 else { return }
-        if id != self.id, self.calls > 0 { flush(into: figures()) }
+        if id != self.id, self.calls > 0 || nanoseconds > 0 { flush(into: figures()) }
         self.id = id
         self.calls += calls
-        nanoseconds += Double(calls) * Double(time.nanoseconds)
+        nanoseconds += Double(time.nanoseconds)
     }
 
     mutating func flush(into figures: CommandFigures, outputBytes: Int = 0) {
@@ -43,9 +45,25 @@ struct CommandTally {
             totals.commands[Int(id.number)].nanoseconds += nanoseconds
             totals.inputBytes += inputBytes
             totals.outputBytes += outputBytes
+            totals.lookups.add(lookups)
         }
+        lookups = KeyLookups()
         inputBytes = 0
         calls = 0
         nanoseconds = 0
+    }
+}
+
+extension RESPConnectionHandler {
+    func flushTally(outputBytes: Int = 0) {
+        if let cache { tally.lookups.add(cache.takeLookups()) }
+        tally.flush(into: services.figures, outputBytes: outputBytes)
+    }
+
+    /// Counts what a transaction has done beyond being one command.
+    @inline(__always) func countWork(in result: CacheResult) {
+        guard case .transacted(let done) = result else { return }
+        gate.meter?.spend(operations: done.calls)
+        tally.lookups.add(done.lookups)
     }
 }

@@ -17,6 +17,7 @@ extension CommandID {
     static let quit = CommandTable.shared.id(of: "QUIT")
     static let time = CommandTable.shared.id(of: "TIME")
     static let slowLog = CommandTable.shared.id(of: "SLOWLOG")
+    static let monitor = CommandTable.shared.id(of: "MONITOR")
     static let nodes = CommandTable.shared.id(of: "NODES")
     static let sentinel = CommandTable.shared.id(of: "SENTINEL")
     static let role = CommandTable.shared.id(of: "ROLE")

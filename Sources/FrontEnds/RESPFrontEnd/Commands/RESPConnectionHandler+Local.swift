@@ -13,8 +13,8 @@ import SynclineRedisCommands
 import SynclineServices
 
 extension RESPConnectionHandler {
-    /// Answers a command that needs no other node. A future when the answer comes later.
-    func runLocal(_ id: CommandID, _ command: RESPCommand) -> EventLoopFuture<String>? {
+    /// Answers a command that needs no shard. A future when the answer comes later.
+    func runLocal(_ id: CommandID, _ command: RESPCommand) -> EventLoopFuture<LateReply>? {
         let isLoggedOut = gate.isScreening && (caller.login.kind == .nobody || caller.login.ended.isFired)
         guard !isLoggedOut || needsNoLogin(id, command) || isAllowed(table[id].name) else {
             return nil
@@ -50,18 +50,18 @@ extension RESPConnectionHandler {
         case .script:
             var pending: EventLoopFuture<String>?
             script(command, pending: &pending)
-            return pending
+            return pending?.map(LateReply.status)
         case .hello: hello(command)
         case .client:
-            client(command)
-            return tracker?.pendingAnswer.take()
+            do { return try client(command) } catch { writeError(error.line) }
+        case .monitor: return beginMonitor()
         case .command:
             do { try writer.describe(table, askedBy: command) } catch { writeError(error.line) }
         case .config: config(command)
         case .slowLog: slowLog(command)
         case .nodes: Roster.view.write(services.node(as: caller.accessContext).roster(), &writer)
-        case .cluster: return cluster(command)
-        case .info: return info(command)
+        case .cluster: return cluster(command)?.map(LateReply.text)
+        case .info: return info(command)?.map(LateReply.text)
         case .subscribe, .psubscribe, .ssubscribe: return joinChannels(command, as: id)
         case .unsubscribe, .punsubscribe, .sunsubscribe: leaveChannels(command, as: id)
         case .sentinel: sentinel(command)
@@ -221,7 +221,7 @@ extension RESPConnectionHandler {
     }
 
     private func info(_ command: RESPCommand) -> EventLoopFuture<String>? {
-        tally.flush(into: services.figures)
+        flushTally()
         let wanted = (1..<command.count).map { command.text($0).lowercased() }
         // Only the word itself asks for this section, since the node is no Sentinel to other tools.
         if wanted == ["sentinel"] {

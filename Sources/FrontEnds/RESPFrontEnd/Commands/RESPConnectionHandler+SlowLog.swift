@@ -31,7 +31,8 @@ extension RESPConnectionHandler {
         writer.integer(entry.id)
         writer.integer(Int(entry.unixMilliseconds / 1_000))
         writer.integer(Int(entry.microseconds))
-        String.view.list.write([entry.command, entry.name].compactMap { $0 }, &writer)
+        let rest = entry.moreNames > 0 ? "... (\(entry.moreNames) more arguments)" : nil
+        String.view.list.write(([entry.command, entry.detail] + entry.names + [rest]).compactMap { $0 }, &writer)
         writer.bulk(entry.address ?? "")
         writer.bulk(entry.principal ?? "")
     }

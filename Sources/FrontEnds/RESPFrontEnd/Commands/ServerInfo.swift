@@ -175,7 +175,7 @@ enum ServerInfo {
             ("total_commands_processed", String(facts.services.registry.commands.load(ordering: .relaxed))),
             ("total_net_input_bytes", String(traffic.inputBytes)),
             ("total_net_output_bytes", String(traffic.outputBytes)),
-            ("keyspace_hits", String(cache.hits)), ("keyspace_misses", String(cache.misses)),
+            ("keyspace_hits", String(traffic.lookups.found)), ("keyspace_misses", String(traffic.lookups.absent)),
             ("evicted_keys", String(cache.evictedKeys)), ("expired_keys", String(cache.expirations)),
             ("tracking_total_keys", String(facts.services.tracking.count)),
         ]

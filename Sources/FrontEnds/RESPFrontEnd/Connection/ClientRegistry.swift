@@ -1,89 +1,82 @@
 // SPDX-License-Identifier: Apache-2.0
-import NIOCore
+package import NIOCore
 import Synchronization
 import SynclineCatalogue
 import SynclineRedisCommands
-import SynclineServices
+package import SynclineServices
 
 /// What other connections may see of a connection; safe from any thread.
 final class ClientEntry: Sendable {
-    struct Description: Sendable {
-        var name = ""
-        var user = "default"
-        /// The number of its commands that were held because of a rate limit.
-        var throttled = 0
-        var library = ""
-        var libraryVersion = ""
-        var protocolVersion: UInt8 = 2
-        var database = 0
-        var lastCommand: CommandID?
-        var lastActivity: NIODeadline
-        var isBlocked = false
-        var watches = 0
-        /// Whether it tracks keys, or takes the invalidations of others.
-        var isTracking = false
-        var isListening = false
-        /// Where its invalidations go: itself (0), another connection, or nowhere (-1).
-        var redirect = -1
-        /// Nil outside of a transaction.
-        var queuedCommands: Int?
-        var watchedKeys = 0
-        /// Bytes of a command that has not arrived whole, and of answers that the client does not take.
-        var inputBytes = 0
-        var outputBytes = 0
-    }
-
     let id: UInt64
     let address: String
-    let localAddress: String
-    let connectedAt: NIODeadline
     let channel: any Channel
-    let description: Mutex<Description>
+    /// Its times and its last command are filled in only when somebody asks.
+    let description: Mutex<ClientRecord>
+    let connectedAt: NIODeadline
+    private let lastActivity: Atomic<UInt64>
+    /// The number of the last command, or -1 before the first.
+    private let lastCommand = Atomic(-1)
 
     init(id: UInt64, channel: any Channel, now: NIODeadline) {
         self.id = id
         self.channel = channel
         address = ClientAddress(channel.remoteAddress).text
-        localAddress = ClientAddress(channel.localAddress).text
         connectedAt = now
-        description = Mutex(Description(lastActivity: now))
+        lastActivity = Atomic(now.uptimeNanoseconds)
+        var record = ClientRecord.vacant
+        record.id = id
+        record.address = address
+        record.localAddress = ClientAddress(channel.localAddress).text
+        description = Mutex(record)
     }
 
+    func note(_ command: CommandID?, at now: NIODeadline) {
+        lastActivity.store(now.uptimeNanoseconds, ordering: .relaxed)
+        if let command { lastCommand.store(Int(command.number), ordering: .relaxed) }
+    }
+
+    func record(at now: NIODeadline) -> ClientRecord {
+        func seconds(since moment: NIODeadline) -> Int { max(0, Int((now - moment).nanoseconds / 1_000_000_000)) }
+        var record = description.withLock { $0 }
+        record.ageSeconds = seconds(since: connectedAt)
+        record.idleSeconds = seconds(since: .uptimeNanoseconds(lastActivity.load(ordering: .relaxed)))
+        let number = lastCommand.load(ordering: .relaxed)
+        record.command = number < 0 ? nil : CommandTable.shared.commands[number].name.lowercased()
+        return record
+    }
+}
+
+extension ClientRecord {
     /// One line in the form of Redis' `CLIENT LIST`. Its fields are all there, since clients fail without them, and no
     /// others, for the same reason.
-    func line(now: NIODeadline) -> String {
-        let seen = description.withLock { $0 }
-        let age = (now - connectedAt).nanoseconds / 1_000_000_000
-        let idle = max(0, (now - seen.lastActivity).nanoseconds / 1_000_000_000)
-        let flags =
-            (seen.isBlocked ? "b" : "") + (seen.watches > 0 || seen.isListening ? "P" : "")
-            + (seen.isTracking ? "t" : "") + (seen.queuedCommands != nil ? "x" : "")
-        let command = seen.lastCommand.map { CommandTable.shared[$0].name.lowercased() } ?? "NULL"
-        return "id=\(id) addr=\(address) laddr=\(localAddress) fd=-1 name=\(seen.name) age=\(age) idle=\(idle) "
-            + "flags=\(flags.isEmpty ? "N" : flags) db=\(seen.database) sub=\(seen.watches) psub=0 ssub=0 "
-            + "multi=\(seen.queuedCommands ?? -1) watch=\(seen.watchedKeys) qbuf=\(seen.inputBytes) qbuf-free=0 "
-            + "argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=\(seen.outputBytes) oll=0 omem=\(seen.outputBytes) "
-            + "tot-mem=\(seen.inputBytes + seen.outputBytes) events=r cmd=\(command) user=\(seen.user) "
-            + "redir=\(seen.redirect) resp=\(seen.protocolVersion) "
-            + "lib-name=\(seen.library) lib-ver=\(seen.libraryVersion)"
+    var line: String {
+        "id=\(id) addr=\(address) laddr=\(localAddress) fd=-1 name=\(name) age=\(ageSeconds) idle=\(idleSeconds) "
+            + "flags=\(flags) db=\(database) sub=\(watches + channels) psub=\(patterns) ssub=\(shardChannels) "
+            + "multi=\(queuedCommands ?? -1) watch=\(watchedKeys) qbuf=\(inputBytes) qbuf-free=0 "
+            + "argv-mem=0 multi-mem=\(queuedBytes) rbs=0 rbp=0 obl=\(outputBytes) oll=0 omem=\(outputBytes) "
+            + "tot-mem=\(bytes) events=r cmd=\(command ?? "NULL") user=\(user) "
+            + "redir=\(redirect) resp=\(protocolVersion) lib-name=\(library) lib-ver=\(libraryVersion)"
     }
 }
 
 /// All RESP connections of this node; counts them against the cap. Safe from any thread.
-package final class ClientRegistry: Sendable {
+package final class ClientRegistry: ClientList {
     private struct State: Sendable {
         var entries: [UInt64: ClientEntry] = [:]
-        var nextID: UInt64 = 1
         var accepted: UInt64 = 0
         var rejected: UInt64 = 0
     }
 
     private let state = Mutex(State())
+    private let firstID: UInt64
     /// Answered on all connections, as each has counted its own.
     let commands = Atomic<UInt64>(0)
     package let maximumClients: Int
 
-    package init(maximumClients: Int) { self.maximumClients = maximumClients }
+    package init(maximumClients: Int, firstID: UInt64) {
+        self.maximumClients = maximumClients
+        self.firstID = firstID
+    }
 
     /// Nil when the cap is reached.
     func admit(_ channel: any Channel, now: NIODeadline) -> ClientEntry? {
@@ -92,8 +85,7 @@ package final class ClientRegistry: Sendable {
                 state.rejected += 1
                 return nil
             }
-            let entry = ClientEntry(id: state.nextID, channel: channel, now: now)
-            state.nextID += 1
+            let entry = ClientEntry(id: firstID + state.accepted, channel: channel, now: now)
             state.accepted += 1
             state.entries[entry.id] = entry
             return entry
@@ -107,9 +99,25 @@ package final class ClientRegistry: Sendable {
     func entry(_ id: UInt64) -> ClientEntry? { state.withLock { $0.entries[id] } }
 
     /// Oldest first.
-    var entries: [ClientEntry] { state.withLock { $0.entries.values.sorted { $0.id < $1.id } } }
+    var entries: [ClientEntry] { state.withLock { Array($0.entries.values) }.sorted { $0.id < $1.id } }
 
     package var count: Int { state.withLock { $0.entries.count } }
 
     var totals: (accepted: UInt64, rejected: UInt64) { state.withLock { ($0.accepted, $0.rejected) } }
+
+    package func records(of ids: [UInt64]?, at now: NIODeadline) -> [ClientRecord] {
+        (ids?.compactMap(entry) ?? entries).map { $0.record(at: now) }
+    }
+
+    package func end(_ ids: [UInt64], by ending: ClientEnding) -> Int {
+        let reached = ids.compactMap(entry).filter { ending == .kill || $0.description.withLock(\.isBlocked) }
+        for channel in reached.map(\.channel) {
+            if ending == .kill {
+                channel.close(promise: nil)
+            } else {
+                channel.pipeline.fireUserInboundEventTriggered(ConnectionEvent.unblock(withError: ending == .failWait))
+            }
+        }
+        return reached.count
+    }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import SynclineLoopSupport
+import SynclineRedisCommands
 
 /// What a connection knows of its output: what the channel has not been given yet, and what the client asked for.
 struct ConnectionOutput {
@@ -9,6 +10,8 @@ struct ConnectionOutput {
     private var outputs = CircularBuffer<LongOutput>()
     private var isScheduled = false
     private var isFlushScheduled = false
+    /// Whether the last output is the answer that has just been written.
+    private var hasPostponedAnswer = false
     /// The unsent bytes that the client asked for as values or messages, which are no sign of a slow reader.
     private(set) var askedBytes = 0
     /// The bytes that the channel has got since the loop last read its sockets for this connection.
@@ -44,14 +47,32 @@ struct ConnectionOutput {
 
     mutating func beginScheduledTurn() { (isScheduled, turnBytes) = (false, 0) }
 
-    /// Returns nil if the first output has ended.
+    mutating func notePostponement() { hasPostponedAnswer = hasBacklog }
+
+    @inline(__always) mutating func takePostponement() -> Bool { exchange(&hasPostponedAnswer, with: false) }
+
     /// - Precondition: The backlog is not empty.
-    mutating func takePiece() -> ByteBuffer? {
-        var piece = ByteBuffer()
-        guard outputs[outputs.startIndex].move(LoopTurns.bytes, to: &piece) == 0 else { return piece }
-        outputs.removeFirst()
-        return nil
+    mutating func chargeLast(to charge: CommandCharge) { outputs[offset: outputs.count - 1].charge = charge }
+
+    /// Adds time to the command of the first output, and returns that command.
+    mutating func charge(_ time: TimeAmount) -> CommandID? {
+        outputs[outputs.startIndex].charge?.took += time
+        return outputs[outputs.startIndex].charge?.id
     }
 
-    mutating func removeAll() { outputs.removeAll() }
+    /// Returns an empty piece if the first output has ended.
+    /// - Precondition: The backlog is not empty.
+    mutating func takePiece() -> ByteBuffer {
+        var piece = ByteBuffer()
+        _ = outputs[outputs.startIndex].move(LoopTurns.bytes, to: &piece)
+        return piece
+    }
+
+    mutating func removeFirst() -> CommandCharge? { outputs.removeFirst().charge }
+
+    mutating func removeAll() -> [CommandCharge] {
+        hasPostponedAnswer = false
+        defer { outputs.removeAll() }
+        return outputs.compactMap(\.charge)
+    }
 }

@@ -25,6 +25,8 @@ struct LongOutput {
     var writer = RESPWriter()
     /// The output's part of the node's budget.
     var share: Budget.Part?
+    /// The command to which the time for its pieces is added.
+    var charge: CommandCharge?
     /// The shared values, each with its place in the writer's buffer.
     private var values = CircularBuffer<(place: Int, shared: Shared)>()
     private var valueBytes = 0

@@ -14,6 +14,7 @@ extension RESPConnectionHandler {
     func takeCommands() {
         var hasMore = true
         var began: NIODeadline?
+        tap.follow(services.activity)
         while hasMore, !isClosing, !isPushingBack {
             do throws(RESPError) {
                 while hasMore, !isClosing, !isPushingBack {
@@ -77,6 +78,9 @@ extension RESPConnectionHandler {
                 let eventLoop
             {
                 return hold(command, until: opening.hop(to: eventLoop))
+            }
+            if case let isSample = tap.draws(), isSample || tap.isMonitored {
+                show(id, command, arguments, isSample: isSample)
             }
             do {
                 try accept(id, command, arguments)

@@ -56,16 +56,25 @@ extension RESPConnectionHandler {
             // Not since the last input, which may have been left unread for long.
             input.startClock(context?.eventLoop.now ?? input.lastActivity)
         }
-        countCommands()
+        let answered = countCommands()
+        entry?.note(input.lastCommand, at: input.lastActivity)
         entry?.description.withLock {
-            $0.lastActivity = input.lastActivity
+            $0.commands &+= answered
             $0.watches = watchCount
-            $0.lastCommand = input.lastCommand
             $0.queuedCommands = transaction?.commands.count
+            $0.queuedBytes = transaction?.bytes ?? 0
             $0.watchedKeys = watched.checks.count
-            $0.inputBytes = input.parser.bufferedBytes
-            $0.outputBytes = output.blockedSince == nil ? 0 : output.backlogBytes + writer.buffer.readableBytes
+            $0.inputBytes = input.parser.bufferedBytes + replies.commandBytes
+            $0.outputBytes = output.blockedSince == nil ? 0 : unsentBytes
         }
+    }
+
+    private var unsentBytes: Int { output.backlogBytes + writer.buffer.readableBytes + (channels?.heldBytes ?? 0) }
+
+    /// A subscriber that does not read sends nothing either, so its entry is not renewed otherwise.
+    func noteUnsentBytes() {
+        let bytes = output.blockedSince == nil ? 0 : unsentBytes
+        entry?.description.withLock { $0.outputBytes = bytes }
     }
 
     private func countPartialInput() {
@@ -76,8 +85,10 @@ extension RESPConnectionHandler {
     }
 
     /// For the node's figures; one by one it would cost every command an access to shared memory.
-    func countCommands() {
-        services.registry.commands.wrappingAdd(replies.countAnswered(), ordering: .relaxed)
+    @discardableResult func countCommands() -> UInt64 {
+        let answered = replies.countAnswered()
+        services.registry.commands.wrappingAdd(answered, ordering: .relaxed)
+        return answered
     }
 
     func startTimer(_ context: ChannelHandlerContext) {

@@ -2,6 +2,7 @@
 import NIOCore
 import SynclineLoopSupport
 import SynclineRESP
+import SynclineRedisCommands
 
 extension RESPConnectionHandler {
     /// Whether the channel has room, and nothing waits for it but `writer`.
@@ -26,6 +27,7 @@ extension RESPConnectionHandler {
     func flush() {
         guard let context, writer.buffer.readableBytes > 0, !closing.isMuted else { return }
         guard isWritable else {
+            noteUnsentBytes()
             if hasTooMuchUnasked { cutOff("reads too slowly") }
             return
         }
@@ -58,7 +60,7 @@ extension RESPConnectionHandler {
 
     private func charge(sent bytes: Int) {
         if !pops.isEmpty { pops.send(to: peer) }
-        tally.flush(into: services.figures, outputBytes: bytes)
+        flushTally(outputBytes: bytes)
         guard gate.meter != nil else { return }
         gate.meter?.spend(bytes: bytes)
         charge()
@@ -87,6 +89,7 @@ extension RESPConnectionHandler {
         if writer.buffer.readableBytes > 0 { postpone(LongOutput(takeOutput())) }
         charge(sent: unsent.count)
         postpone(unsent)
+        output.notePostponement()
     }
 
     private func postpone(_ unsent: consuming LongOutput) {
@@ -103,7 +106,17 @@ extension RESPConnectionHandler {
     private func sendPiece() {
         output.beginScheduledTurn()
         guard let context, context.channel.isWritable, output.hasBacklog else { return }
-        if let piece = output.takePiece() { context.writeAndFlush(wrapOutboundOut(piece), promise: nil) }
+        let began = context.eventLoop.now
+        let piece = output.takePiece()
+        times.countedUntil = context.eventLoop.now
+        let took = times.countedUntil - began
+        if let id = output.charge(took) { tally.count(id, calls: 0, took: took, in: services.figures) }
+        if piece.readableBytes > 0 {
+            context.writeAndFlush(wrapOutboundOut(piece), promise: nil)
+        } else if let charge = output.removeFirst() {
+            flushTally()
+            logIfSlow(charge)
+        }
         if output.hasBacklog { scheduleBacklog() } else { resumeOutput() }
     }
 }

@@ -4,6 +4,7 @@ import NIOCore
 import Synchronization
 import SynclineCatalogue
 import SynclineLockCore
+import SynclineLoopSupport
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRESP
@@ -38,9 +39,10 @@ extension RESPConnectionHandler {
             }
             guard let reply = replies.dueReply else { break }
             if case .some = reply.cacheResult, !hasRoom() { return }
+            let request = times.suspects.isEmpty ? nil : times.suspects.removeValue(forKey: headNumber)
             let head = replies.removeFirst()
             self.reply { write(reply) }
-            finish(head)
+            finish(head, to: request)
         }
         tracker?.tellDelayed()
     }
@@ -52,23 +54,6 @@ extension RESPConnectionHandler {
         flush()
         // A write that fails ends the connection at once, and empties the queue.
         return entry != nil && writer.buffer.readableBytes == 0
-    }
-
-    func time(since arrival: NIODeadline) -> TimeAmount {
-        guard let now = eventLoop?.now else { return .zero }
-        return now - max(arrival, replies.resumedAt)
-    }
-
-    private func finish(_ slot: Slot, after elapsed: TimeAmount? = nil) {
-        let elapsed = slot.wasWait ? .zero : elapsed ?? time(since: slot.arrived)
-        if !slot.isRefused { tally.count(slot.id, calls: Int(slot.commands), each: elapsed, in: services.figures) }
-        if slot.wasWait { return services.observer.waitFinished(table[slot.id].family, frontEnd: .resp) }
-        services.observer.commandsFinished(
-            table[slot.id].family,
-            count: Int(slot.commands),
-            frontEnd: .resp,
-            seconds: Double(elapsed.nanoseconds) / 1e9
-        )
     }
 
     func write(_ reply: SlotReply) {
@@ -176,7 +161,7 @@ extension RESPConnectionHandler {
 
     /// Runs a command of the connection itself, whose slot has just left the head of the queue: it may clear the queue.
     func startLocal(_ slot: Slot, _ command: RESPCommand) {
-        var pending: EventLoopFuture<String>?
+        var pending: EventLoopFuture<LateReply>?
         switch slot.id {
         // Their confirmations are pushes, which CLIENT REPLY does not silence.
         case .subscribe, .unsubscribe, .psubscribe, .punsubscribe, .ssubscribe, .sunsubscribe:
@@ -185,7 +170,7 @@ extension RESPConnectionHandler {
         }
         guard let pending else { return finish(slot) }
         let number = replies.putBackInFlight(slot)
-        pending.assumeIsolated().whenComplete { self.answer(number, SlotReply($0, to: slot.id)) }
+        pending.assumeIsolated().whenComplete { self.answer(number, SlotReply($0)) }
     }
 
     func mayStart(_ next: Ordering) -> Bool {
@@ -235,22 +220,20 @@ extension RESPConnectionHandler {
 
     /// Takes the answer for slot `number`, unless the connection has gone. Only the slow log asks for `request`.
     func answer(_ number: UInt64, _ reply: SlotReply, to request: @autoclosure () -> ServiceRequest? = nil) {
-        guard context != nil, let (id, commands, arrived, wasWait) = replies.endFlight(number) else {
+        guard context != nil, let (arrived, wasWait) = replies.endFlight(number) else {
             if case .popped(_, let popped) = reply, !replyMode.silences(number) { pops.noteWritten(popped) }
             return putBackPops()
         }
         let reply = wasWait ? waitEnded(reply) : reply
-        let elapsed = time(since: arrived)
-        if elapsed >= slowThreshold, let request = request() {
-            let log = services.configuration.slowLog
-            for _ in 0..<commands { log.record(request, as: table[id].name, by: caller.accessContext, took: elapsed) }
-        }
         if number == headNumber {
             let slot = replies.removeFirst()
             self.reply { write(reply) }
-            finish(slot, after: elapsed)
+            finish(slot, to: request())
             tracker?.tellDelayed()
         } else {
+            if reply.cacheResult?.weight ?? 0 >= RequestBudget.unit || time(since: arrived) >= slowThreshold {
+                times.suspects[number] = request()
+            }
             replies.store(reply, for: number)
         }
         goOnAfterAnswer()

@@ -50,7 +50,7 @@ extension RESPConnectionHandler {
     /// No command that waits is overtaken, so none can change the login or the mode of replies under the run.
     private func mayTakeRun(_ id: CommandID) -> Bool {
         !replies.hasWaiting && transaction == nil && !replyMode.silences(replies.endNumber)
-            && refusal(of: id) == nil
+            && !tap.isMonitored && refusal(of: id) == nil
     }
 
     /// Returns nil for what is no queue's name.

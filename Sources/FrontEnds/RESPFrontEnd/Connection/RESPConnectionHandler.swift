@@ -53,6 +53,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var output = ConnectionOutput()
     var closing = Closing()
     var tally = CommandTally()
+    var times = CommandTimes()
+    var tap = CommandTap()
     /// The queue of the last run, whose name need not be read again.
     var lastQueue: Name?
 
@@ -92,12 +94,15 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var channels: ChannelListener? {
         didSet {
             isListening = channels != nil
-            entry?.description.withLock { [isListening] in $0.isListening = isListening }
+            noteChannels()
         }
     }
     private(set) var isListening = false
     var watches = LockWatches()
     var subscriptions: Subscriptions?
+    var monitor: CommandMonitor? {
+        didSet { entry?.description.withLock { [isMonitor = monitor != nil] in $0.isMonitor = isMonitor } }
+    }
 
     init(_ services: RESPServices, _ caller: Caller) {
         self.services = services
@@ -165,6 +170,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         } else {
             output.blockedSince = context.eventLoop.now
         }
+        noteUnsentBytes()
         context.fireChannelWritabilityChanged()
     }
 
@@ -226,7 +232,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     private func end() {
         closing.end()
         input.releaseBudget()
-        output.removeAll()
+        for charge in output.removeAll() { logIfSlow(charge) }
         (transaction, watched) = (nil, WatchedKeys())
         seat.leave()
         charge()
@@ -234,7 +240,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         self.entry = nil
         services.registry.remove(entry)
         services.observer.connectionClosed(.resp)
-        tally.flush(into: services.figures)
+        flushTally()
         countCommands()
         for slot in replies.removeAll() {
             switch slot.state {

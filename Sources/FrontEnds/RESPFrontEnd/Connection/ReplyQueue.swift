@@ -178,15 +178,14 @@ struct ReplyQueue {
     // MARK: Ending
 
     /// Ends a command's flight, or returns nil if it is in none. `store` or `removeFirst` must follow.
-    mutating func endFlight(_ number: UInt64) -> (id: CommandID, commands: Int32, arrived: NIODeadline, wasWait: Bool)?
-    {
+    mutating func endFlight(_ number: UInt64) -> (arrived: NIODeadline, wasWait: Bool)? {
         guard let index = index(of: number), case .inFlight(let cancellable) = slots[index].state else { return nil }
         inFlight -= 1
         switch cancellable {
         case .wait, .pop, .receive(_, mayWait: true): slots[index].wasWait = true
         case .receive, nil: break
         }
-        return (slots[index].id, slots[index].commands, slots[index].arrived, slots[index].wasWait)
+        return (slots[index].arrived, slots[index].wasWait)
     }
 
     /// Keeps a reply until its turn. That of the cache counts with what it really weighs.

@@ -85,11 +85,14 @@ enum SlotReply {
         }
     }
 
-    init(_ text: Result<String, any Error>, to id: CommandID) {
-        switch text {
-        case .success where id.has(.pubsub): self = .given
-        case .success(let text): self = id == .client || id == .script ? .status(text) : .text(text)
-        case .failure(let error): self = .error("ERR \(error.inWords)")
+    init(_ late: Result<LateReply, any Error>) {
+        switch late {
+        case .success(.text(let text)): self = .text(text)
+        case .success(.status(let text)): self = .status(text)
+        case .success(.count(let count)): self = .cache(.count(UInt64(count)), .plain)
+        case .success(.error(let line)): self = .error(line)
+        case .success(.given): self = .given
+        case .failure(let error): self = .error((error as? Problem)?.line ?? "ERR \(error.inWords)")
         }
     }
 }

@@ -12,6 +12,7 @@ final class ChannelListener {
     private(set) var topics: Set<Topic> = []
     /// The number of sharded channels among them, which Redis counts apart.
     private(set) var shardCount = 0
+    private(set) var patternCount = 0
     let events: KeyEventFeed?
     /// The budget for the messages that the client has not taken.
     var backlog = Reservation()
@@ -51,6 +52,7 @@ final class ChannelListener {
         }
         topics.insert(topic)
         if topic.kind == .shardChannel { shardCount += 1 }
+        if topic.isPattern { patternCount += 1 }
         bytes += topic.name.count + Self.topicBytes
     }
 
@@ -59,6 +61,7 @@ final class ChannelListener {
         hub?.remove(subscriber, from: topic)
         events?.remove(topic)
         if topic.kind == .shardChannel { shardCount -= 1 }
+        if topic.isPattern { patternCount -= 1 }
         bytes -= topic.name.count + Self.topicBytes
         guard bytes < reservation.bytes / 4 else { return }
         topics = Set(Array(topics))

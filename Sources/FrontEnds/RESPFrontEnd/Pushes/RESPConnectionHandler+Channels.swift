@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
+import Synchronization
 import SynclineAccessCore
 import SynclineCacheCore
 import SynclineCatalogue
@@ -18,7 +19,7 @@ extension RESPConnectionHandler {
     func listens(to channel: String) -> Bool { channels?.topics.contains(Topic(Array(channel.utf8))) == true }
 
     /// Returns a future if the confirmations have to wait, until no keyspace event can be missed any more.
-    func joinChannels(_ command: RESPCommand, as id: CommandID) -> EventLoopFuture<String>? {
+    func joinChannels(_ command: RESPCommand, as id: CommandID) -> EventLoopFuture<LateReply>? {
         guard let named = topics(in: command, as: id), let loop = context?.eventLoop else { return nil }
         let permissions = named.filter(needsGrant).map {
             $0.isPattern ? Permission(.read, .channel, [], .some) : Permission(.read, .channel, $0.name)
@@ -44,6 +45,7 @@ extension RESPConnectionHandler {
             do { try channels?.add(topic) } catch { refusal = error }
             if refusal == nil { joined.append((topic, count(of: topic.kind))) }
         }
+        noteChannels()
         let answer = { [self, joined, refusal] in
             for (topic, count) in joined { confirm(id, topic: topic, count: count) }
             if let refusal { writeError(refusal.line) }
@@ -57,16 +59,16 @@ extension RESPConnectionHandler {
 
     /// Messages that come meanwhile are held back, since a client expects none before its confirmation.
     private func follow(_ events: KeyEventFeed, on loop: any EventLoop, then answer: @escaping () -> Void)
-        -> EventLoopFuture<String>
+        -> EventLoopFuture<LateReply>
     {
-        let ended = loop.makePromise(of: String.self)
+        let ended = loop.makePromise(of: LateReply.self)
         var isWaiting = true
         channels?.unconfirmed = []
         let patience = TimeAmount.nanoseconds(Int64(services.configuration.requestTimeout.nanoseconds))
         let timer = loop.assumeIsolated().scheduleTask(in: patience) { [self] in
             isWaiting = false
             if takesPushes { cutOff("has waited in vain for the shards to report keyspace events") }
-            ended.succeed("")
+            ended.succeed(.given)
         }
         events.follow { [self] in
             guard exchange(&isWaiting, with: false) else { return }
@@ -75,7 +77,7 @@ extension RESPConnectionHandler {
             loop.assumeIsolated().execute { [self] in
                 answer()
                 receive(channels?.unconfirmed.take() ?? [], hasLoss: false)
-                ended.succeed("")
+                ended.succeed(.given)
             }
         }
         return ended.futureResult
@@ -112,7 +114,15 @@ extension RESPConnectionHandler {
             channels?.remove(topic)
             confirm(id, topic: topic, count: count(of: topic.kind))
         }
-        if channels?.topics.isEmpty == true { channels = nil }
+        if channels?.topics.isEmpty == true { channels = nil } else { noteChannels() }
+    }
+
+    func noteChannels() {
+        entry?.description.withLock {
+            $0.patterns = channels?.patternCount ?? 0
+            $0.shardChannels = channels?.shardCount ?? 0
+            $0.channels = (channels?.topics.count ?? 0) - $0.patterns - $0.shardChannels
+        }
     }
 
     /// Writes the error and returns nil if the names are too many or too long.

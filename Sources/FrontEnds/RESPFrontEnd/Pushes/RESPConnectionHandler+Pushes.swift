@@ -11,7 +11,7 @@ import SynclineServices
 // What a connection is told without asking: lock events, messages and invalidations.
 extension RESPConnectionHandler {
     var watchCount: Int { watches.count + (subscriptions?.count ?? 0) }
-    var expectsPushes: Bool { watchCount > 0 || tracker != nil || isListening }
+    var expectsPushes: Bool { watchCount > 0 || tracker != nil || isListening || monitor != nil }
     var takesPushes: Bool { entry != nil && !isClosing }
 
     func watch(_ command: RESPCommand) throws {
@@ -63,6 +63,7 @@ extension RESPConnectionHandler {
         watches.unwatchAll(as: caller)
         endSubscriptions()
         endTracking()
+        monitor = nil
         channels.take()?.end()
     }
 

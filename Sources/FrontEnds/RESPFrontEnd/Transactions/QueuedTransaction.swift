@@ -20,6 +20,7 @@ final class QueuedTransaction {
     private(set) var commands: [(id: CommandID, command: RESPCommand)?] = []
     /// A command was refused, so EXEC carries out none.
     private(set) var isAborted = false
+    private(set) var names = CommandNames()
     private var taken = 0
     private(set) var bytes = 0
     private var reservation = Reservation()
@@ -45,6 +46,7 @@ final class QueuedTransaction {
             throw Problem(.limit, "a transaction may have \(Self.maxCommands) commands and \(Self.maxBytes) bytes")
         }
         do { try reservation.grow(to: bytes, from: budget) } catch { throw Problem(error) }
+        names.add(id)
         // The command is copied, because it would keep all the input alive that it arrived with.
         let buffer = ByteBuffer(bytes: command.buffer.readableBytesView)
         commands.append((id, RESPCommand(buffer: buffer, slots: command.slots)))

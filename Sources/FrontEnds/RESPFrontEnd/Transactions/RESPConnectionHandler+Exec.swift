@@ -20,6 +20,7 @@ extension RESPConnectionHandler {
             return answer(number, .error("EXECABORT Transaction discarded because of previous errors."))
         }
         guard !watched.isBroken else { return answer(number, .written(nilArray)) }
+        times.names = queued.names
         plan(Execution(number: number, checks: watched.checks, database: lacksDatabase ? nil : database), queued)
     }
 
@@ -126,12 +127,16 @@ extension RESPConnectionHandler {
                 }
             case .local(let id, let command):
                 if id == .script { slice.count(command, as: id) }
-                var pending: EventLoopFuture<String>?
+                var pending: EventLoopFuture<LateReply>?
                 capture(&execution.output) { pending = runLocal(id, command) }
-                if id.has(.report) { execution.reportBytes += execution.output.count - before }
+                let weigh = { if id.has(.report) { execution.reportBytes += execution.output.count - before } }
                 execution.isWaiting = pending != nil
+                if pending == nil { weigh() }
                 pending?.assumeIsolated().whenComplete { result in
-                    finish { self.capture(&execution.output) { self.write(SlotReply(result, to: id)) } }
+                    finish {
+                        self.capture(&execution.output) { self.write(SlotReply(result)) }
+                        weigh()
+                    }
                 }
             case .aboutAll(let id, let call):
                 execution.isWaiting = true

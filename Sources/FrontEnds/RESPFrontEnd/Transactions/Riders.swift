@@ -107,6 +107,7 @@ extension RESPConnectionHandler {
             host.riders = []
             let result = self.riders.settle(outcome)
             if case .convoyed = result { return self.launch(call, as: id, slot: slot, mayWait: false) }
+            self.countWork(in: result)
             self.flights.end(call.request)
             self.answer(slot, SlotReply(result, call.shape, to: call.request), to: .cache(call.request))
         }
@@ -122,7 +123,7 @@ extension RESPConnectionHandler {
 
     func takeRiderResult(of slot: UInt64) -> CacheResult? {
         guard let result = riders.takeResult(of: slot) else { return nil }
-        if case .transacted(let done) = result { gate.meter?.spend(operations: done.calls) }
+        countWork(in: result)
         cache?.count(hits: 1)
         return result
     }

@@ -29,7 +29,7 @@ extension Command {
                 "CACHING": 1...1, "TRACKINGINFO": 0...0, "GETREDIR": 0...0, "REPLY": 1...1,
             ],
             lacks: "HELP PAUSE UNPAUSE",
-            does: "Shows and manages connections."
+            does: "Shows and manages connections. LIST, KILL and UNBLOCK reach those of all nodes."
         ),
         Command(
             "COMMAND [COUNT|DOCS name|GETKEYS command|INFO name|LIST]",
@@ -91,6 +91,12 @@ extension Command {
             has: ["GET": 0...1, "LEN": 0...0, "RESET": 0...0],
             lacks: "HELP",
             does: "Lists, counts or removes this node's slow operations."
+        ),
+        Command(
+            "MONITOR",
+            flags: [.admin, .noScript, .loading, .stale, .noMulti],
+            family: .cluster,
+            does: "Shows the commands that reach any node, without secrets and encrypted values."
         ),
         Command("SELECT index", flags: .fast, does: "Selects one of the databases 0 to 15."),
         Command(

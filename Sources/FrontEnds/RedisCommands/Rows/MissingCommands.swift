@@ -13,7 +13,7 @@ extension Command {
         "replication with Redis": "FAILOVER PSYNC REPLCONF REPLICAOF SLAVEOF SYNC",
         "ACL users, but tokens": "ACL",
         "modules": "MODULE",
-        "such command": "DEBUG HGETDEL LCS LOLWUT MONITOR PFDEBUG PFSELFTEST SHUTDOWN",
+        "such command": "DEBUG HGETDEL LCS LOLWUT PFDEBUG PFSELFTEST SHUTDOWN",
     ]
 
     /// What Syncline lacks, for each of Redis' commands that needs it.

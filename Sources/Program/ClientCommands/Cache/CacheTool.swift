@@ -9,7 +9,8 @@ struct CacheTool: AsyncParsableCommand {
         abstract: "Read and write keys, and see which nodes have cached copies of them.",
         subcommands: [
             CacheGet.self, CacheSet.self, CacheDelete.self, CacheIncrement.self, CacheCommitCommand.self,
-            CacheScan.self, CacheLineCommand.self, CacheStatistics.self, CacheFlush.self, CacheReseal.self,
+            CacheScan.self, CacheTop.self, CacheLineCommand.self, CacheStatistics.self, CacheFlush.self,
+            CacheReseal.self,
             CacheImport.self,
         ]
     )

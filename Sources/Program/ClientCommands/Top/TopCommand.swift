@@ -13,10 +13,10 @@ import SynclineTelemetry
 struct TopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "top",
-        abstract: "Watch the nodes, their caches, the busiest queues and the contended locks.",
+        abstract: "Watch the nodes, their caches, the busiest queues, the contended locks, and hot and big keys.",
         discussion: """
             Press q to quit, and s to sort the queues by backlog or by rate. A pipe gets one plain frame after \
-            another. The token needs the grant 'read node:*', and it sees the queues and locks that it may read.
+            another. The token needs the grant 'read node:*', and it sees the queues, locks and keys that it may read.
             """
     )
 
@@ -37,7 +37,7 @@ struct TopCommand: AsyncParsableCommand {
     @Flag(help: "Whether to print plain frames on a terminal too.")
     var plain = false
 
-    @Option(help: .number("The maximum number of queues and locks in a plain or JSON frame."))
+    @Option(help: .number("The maximum number of rows in each list of a plain or JSON frame."))
     var limit = 10
 
     @Option(help: "The namespace whose locks are shown.")
@@ -60,6 +60,7 @@ struct TopCommand: AsyncParsableCommand {
         try await Failure.reporting {
             let addresses = try options.addresses()
             var sampler = TopSampler(addresses, timeout: options.timeout, namespace: namespace, prefix: prefix ?? "")
+            sampler.keyLimit = limit
             let first = await sampler.next()
             if let outage = sampler.survey?.outage { throw outage }
             let hasScreen = Console.outIsTerminal && ProcessInfo.processInfo.environment["TERM"] != "dumb"

@@ -43,6 +43,7 @@ struct TopFrame: SnakeCaseReport {
     /// The lists are nil if they could not be read, and a note then says why.
     var queues: [QueueRow]?
     var locks: [LockRow]?
+    var keys: TopKeyTables?
     var notes: [String] = []
 }
 

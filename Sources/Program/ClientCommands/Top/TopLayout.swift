@@ -22,7 +22,9 @@ struct TopLayout {
             Screen.Line("\(dateText(frame.timeMs))  ready: \(ready)/\(frame.nodes.count)\(hint)", isBold: true)
         ]
         lines += ([rates] + frame.notes).map { Screen.Line($0) }
-        let tables = [nodes, cache, queues, locks].filter { $0.count > 1 }
+        let tables =
+            [nodes, cache, queues, locks].filter { $0.count > 1 }
+            + (frame.keys?.tables(style: Style(isOn: false)) ?? [])
         var shown = min(height, tables.map(\.count).max() ?? 0)
         while shown > 2, tables.reduce(lines.count, { $0 + min($1.count, shown) + 1 }) > height { shown -= 1 }
         for table in tables {

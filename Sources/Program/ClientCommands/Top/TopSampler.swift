@@ -20,6 +20,7 @@ struct TopSampler: Sendable {
     private let timeout: Duration
     private let namespace: String
     private let prefix: String
+    var keyLimit = 10
     private(set) var survey: ClusterSurvey?
     /// With these the view outlives the node through which it found the others.
     private var learned: [String: Endpoint] = [:]
@@ -56,7 +57,25 @@ struct TopSampler: Sendable {
         frame.locks = await list("locks", "&namespace=\(namespace.percentEncoded)", at: address, &frame.notes)?
             .flatMap { $0.locks ?? [] }.filter { $0.waiterCount > 0 }
             .sorted { ($0.waiterCount, $0.longestWait) > ($1.waiterCount, $1.longestWait) }
+        frame.keys = await keys(at: address, &frame.notes)
         return frame
+    }
+
+    private func keys(at address: Endpoint, _ notes: inout [String]) async -> TopKeyTables? {
+        do throws(HTTPError) {
+            // The first look takes a second.
+            let answer = try await HTTPRequest.send(
+                TopKeyTables.path(limit: keyLimit),
+                to: [address],
+                timeout: timeout + .seconds(1)
+            )
+            // A node of an older version has no such list.
+            guard answer.status != 404 else { return nil }
+            return try ClusterRequests.checked(answer).decoded(TopKeyTables.self)
+        } catch {
+            notes.append("The keys cannot be listed: \(error.cause ?? error.message).")
+            return nil
+        }
     }
 
     private mutating func rated(_ queues: [TopFrame.QueueRow]) -> [TopFrame.QueueRow] {

@@ -136,12 +136,14 @@ struct Node: Sendable {
         configuration.sessionTTL = settings.sessionTTL.milliseconds
         configuration.filter = ServiceFilter(served: settings.served) { administrator.members() }
         configuration.slowLog = services.slowLog
+        // Chance keeps the ids of all nodes and starts apart without a quorum. JavaScript holds them exactly.
+        configuration.firstClientID = .random(in: 1 << 40..<1 << 52)
         configuration.isUpgraded = { [unowned context] in context.isUpgraded }
         return RESPServer(
             configuration: configuration,
             identity: ServerIdentity(nodeName: settings.nodeID, version: SynclineVersion.current),
             group: group,
-            administration: NodeRequests(administrator),
+            administration: NodeRequests(administrator, activity: services.activity),
             observer: FrontEndMetricsObserver(metrics: context.metrics.frontEnds),
             logger: context.log,
             authenticator: authenticator,
@@ -175,7 +177,7 @@ struct Node: Sendable {
             configuration: configuration,
             identity: ServerIdentity(nodeName: settings.nodeID, version: SynclineVersion.current),
             requests: services.requests,
-            administration: NodeRequests(administrator),
+            administration: NodeRequests(administrator, activity: services.activity),
             observer: FrontEndMetricsObserver(metrics: context.metrics.frontEnds),
             authenticator: authenticator
         ) { [registry = MetricsRegistry((context.metrics, capacity))] in registry.prometheusText() }

@@ -14,6 +14,7 @@ struct NodeServices {
     let slowLog: SlowLog
     let scripts: ScriptStore
     let channels: ChannelHub
+    let activity: NodeActivity
     let requests: AsyncRequests
 
     init(_ settings: Settings, _ context: NodeContext) async throws {
@@ -28,6 +29,8 @@ struct NodeServices {
         context.onScripts = { [scripts] in scripts.receive($0, from: $1) }
         channels = ChannelHub(peers: ServiceRelay.channels(of: context), metrics: context.metrics.cache.collections)
         context.onChannels = { [channels] in channels.receive($0, from: $1) }
+        activity = NodeActivity(of: settings.nodeID, slowLog: slowLog, channels: channels)
+        context.onActivity = { [weak activity] in activity?.answer(payload: $0) ?? [] }
         let encrypting = try await EncryptingPorts(settings, context)
         requests = AsyncRequests(
             loops: context.clientLoops,

@@ -14,6 +14,8 @@ extension NodeAdministrator {
         let replicas = Dictionary(grouping: reports.values.flatMap(\.replicas), by: \.shard)
         var overview = ClusterOverview()
         overview.nodes = members(of: map).map { ($0.status, reports[$0.id]) }
+        let named = context.failover.namedAddress
+        overview.sentinelNode = overview.nodes.first { named != nil && $0.member.clientAddress == named }?.member.name
         overview.shards = map.shardIDs.map { shard in
             // Those who vote are shown, because they make the quorum and can lead.
             let voters = (map[shard].holders + map[shard].leaving).filter(map[shard].voters.contains)

@@ -20,6 +20,7 @@ package final class NodeAdministrator: NodeAdministration {
     private let startedAt: Instant
     private let addresses: MemberAddresses
     private let backups: BackupService
+    let sizeSearch = Mutex(SizeSearch())
 
     package init(_ context: NodeContext, _ directory: DataDirectory, _ addresses: MemberAddresses) {
         self.context = context

@@ -20,11 +20,15 @@ enum PeerQuestion: Sendable, ByteCodable {
     case bodies(ShardID, [UInt64])
     /// The answer is empty, as it is from an older program that does not know the question.
     case echo
+    /// The answer is the `LargestKeys` of the shards that the node leads.
+    case largestKeys
+    /// The services know what it means, and answer it.
+    case activity([UInt8])
 
     var timeout: Interval {
         switch self {
-        case .report, .leads, .echo: .milliseconds(1_500)
-        case .findLocks, .drain, .assignLeader, .bodies: .milliseconds(5_000)
+        case .report, .leads, .echo, .activity: .milliseconds(1_500)
+        case .findLocks, .drain, .assignLeader, .bodies, .largestKeys: .milliseconds(5_000)
         }
     }
 
@@ -34,6 +38,7 @@ enum PeerQuestion: Sendable, ByteCodable {
         case .report, .findLocks, .drain, .assignLeader, .echo: .questions
         case .leads: .growth
         case .bodies: .bodyRepair
+        case .largestKeys, .activity: .activity
         }
     }
 
@@ -46,6 +51,8 @@ enum PeerQuestion: Sendable, ByteCodable {
         case .leads: writer.put(Byte(5))
         case .bodies(let shard, let ids): writer.put(Byte(6), shard, ids)
         case .echo: writer.put(Byte(7))
+        case .largestKeys: writer.put(Byte(8))
+        case .activity(let question): writer.put(Byte(9), Blob(question))
         }
     }
 
@@ -58,20 +65,9 @@ enum PeerQuestion: Sendable, ByteCodable {
         case 5: self = .leads
         case 6: self = try .bodies(reader.read(), reader.read())
         case 7: self = .echo
+        case 8: self = .largestKeys
+        case 9: self = try .activity(reader.blob())
         case let tag: throw .unknownTag(what: "peer question", value: UInt64(tag))
         }
-    }
-}
-
-extension ByteCodable {
-    var payload: [UInt8] {
-        var writer = ByteWriter()
-        encode(into: &writer)
-        return writer.bytes
-    }
-
-    init?(payload: [UInt8]) {
-        var reader = ByteReader(payload)
-        do { try self.init(decoding: &reader) } catch { return nil }
     }
 }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
+import SynclineCacheCore
+import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
 import SynclineStorage
 
-/// The first loop carries questions and answers between nodes. Each open question belongs to an HTTP request, so the
+/// The first loop carries questions and answers between nodes. Each open question belongs to a connection, so the
 /// limit of connections bounds them.
 struct OpenQuestions {
     /// It starts anywhere, so that an answer meant for the process before a restart fits no question.
@@ -87,6 +89,8 @@ extension NodeAdministrator {
         case .drain(let isDrained): await drainSelf(isDrained).payload
         case .assignLeader(let shard, let target): await yieldLeadership(of: shard, to: target).payload
         case .leads: await ownLeads().payload
+        case .largestKeys: await largestOwnKeys().payload
+        case .activity(let question): context.onActivity(question)
         // Only peers ask for these, and the loops answer them.
         case .bodies, .echo: []
         }

@@ -50,7 +50,7 @@ package final class Authenticator: Sendable {
     ) {
         (self.mode, self.rates, self.clock, self.count) = (mode, rates, clock, count)
         self.proxies = proxies
-        trail = AuditTrail(mode == .off ? nil : audit)
+        trail = AuditTrail(audit)
         anonymous = AnonymousClients(rates: rates)
         adminBucket = RateBucket(Principal.Limits(), defaults: rates)
         anonymousLogin =

@@ -2,6 +2,7 @@
 import NIOCore
 import SynclineAccessCore
 package import SynclineCacheCore
+import SynclineEncryption
 import SynclineLoopSupport
 package import SynclinePorts
 import SynclinePrimitives
@@ -34,7 +35,8 @@ package final class CacheCaller {
         isUse: Bool = true,
         completion: @escaping (CacheResult) -> Void
     ) {
-        guard isChecked else {
+        // The trail names who has flushed, also without tokens.
+        guard isChecked || request.isFlush else {
             return service.perform(
                 request,
                 scripts: host,
@@ -202,8 +204,17 @@ package final class CacheCaller {
             return nil
         }
         var run = LineRun(port: port, host: host)
-        return run.run(program, call)
+        guard let done = run.run(program, call) else { return nil }
+        service.lookups.add(run.lookups)
+        return done
     }
+
+    /// Returns the lookups outside transactions since the last call.
+    package func takeLookups() -> KeyLookups { exchange(&service.lookups, with: KeyLookups()) }
+
+    package var hasEncryptedPrefixes: Bool { service.encryption != nil }
+
+    package func isEncrypted(_ key: CacheKey) -> Bool { service.encryption?.covers(key) == true }
 
     package func count(hits: Int) {
         if accessContext.login.kind == .anonymous { accessContext.authenticator.count(.anonymous, hits) }
@@ -251,4 +262,13 @@ package final class CacheCaller {
     }
 
     package func untrack(_ tracker: any CacheTracker) { port.untrack(tracker) }
+}
+
+extension CacheRequest {
+    fileprivate var isFlush: Bool {
+        switch self {
+        case .removeAll, .clear: true
+        default: false
+        }
+    }
 }

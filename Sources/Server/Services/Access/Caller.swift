@@ -140,7 +140,13 @@ package final class Caller {
         as name: @autoclosure () -> String,
         completion: @escaping (QueueResult) -> Void
     ) -> QueueCall {
-        if login.kind == .unchecked { return queues.perform(operation, timeout: timeout, completion: completion) }
+        if login.kind == .unchecked {
+            // The trail names who has removed all messages, also without tokens.
+            switch operation {
+            case .purge, .delete: return attempt(operation, name(), completion)
+            default: return queues.perform(operation, timeout: timeout, completion: completion)
+            }
+        }
         let name = name()
         if case .openConsumer(let queue, let open) = operation,
             login.mayAdopt(open.id, operation.permissions(of: login))

@@ -11,9 +11,11 @@ import SynclineSecrets
 package struct NodeCaller: Sendable {
     private let administration: any NodeAdministration
     private let accessContext: AccessContext
+    package let activity: ActivityCaller
 
-    init(_ accessContext: AccessContext, _ administration: any NodeAdministration) {
+    init(_ accessContext: AccessContext, _ administration: any NodeAdministration, activity: NodeActivity) {
         (self.accessContext, self.administration) = (accessContext, administration)
+        self.activity = ActivityCaller(accessContext: accessContext, administration: administration, activity: activity)
     }
 
     package var mayRead: Bool { accessContext.login.may(.node(.read)) }
@@ -194,8 +196,14 @@ package struct Roster: Sendable {
 /// The node's administration, which only a `NodeCaller` can use.
 package struct NodeRequests: Sendable {
     private let administration: any NodeAdministration
+    package let activity: NodeActivity
 
-    package init(_ administration: any NodeAdministration) { self.administration = administration }
+    package init(_ administration: any NodeAdministration, activity: NodeActivity = NodeActivity()) {
+        self.administration = administration
+        self.activity = activity
+    }
 
-    package func caller(_ accessContext: AccessContext) -> NodeCaller { NodeCaller(accessContext, administration) }
+    package func caller(_ accessContext: AccessContext) -> NodeCaller {
+        NodeCaller(accessContext, administration, activity: activity)
+    }
 }

@@ -23,6 +23,7 @@ package final class CacheService {
     let timeout: Interval
     let loop: any EventLoop
     let budget: RequestBudget
+    var lookups = KeyLookups()
     private(set) lazy var turns = budget.turns(on: loop)
 
     init(_ cache: CachePorts, timeout: Interval, loop: any EventLoop, budget: RequestBudget) {
@@ -35,32 +36,36 @@ package final class CacheService {
     ///
     /// - Parameter keepsValues: A read whose caller drops the values at once needs no room for them.
     /// - Parameter isUse: Whether the keys that are read are kept from eviction.
+    /// - Parameter isLookup: Whether a client has asked for the read, which a pop's own look is not.
     func perform(
         _ request: CacheRequest,
         showing isShown: @escaping (CacheKey) -> Bool = { _ in true },
         scripts host: ScriptHost? = nil,
         keepsValues: Bool = true,
         isUse: Bool = true,
+        isLookup: Bool = true,
         completion: @escaping (CacheResult) -> Void
     ) {
 
         switch request {
         case .read(let key):
-            port.read(key, CacheReadOptions(timeout: timeout)) { [budget, port] result in
+            port.read(key, CacheReadOptions(timeout: timeout)) { [self] result in
                 switch result {
                 case .found(let read) where keepsValues && !budget.hasRoom(for: read.value?.count ?? 0):
                     completion(.failed(Problem(budget.shortfall(of: read.value?.count ?? 0))))
                 case .found(let read):
                     if isUse, read.value != nil { port.noteUses(of: [key]) }
+                    if isLookup { lookups.count(isFound: read.value != nil) }
                     completion(.read(read))
                 case .failed(let failure): completion(.failed(Problem(failure)))
                 }
             }
         case .write(let key, let operation, let options): write(key, operation, options) { completion(CacheResult($0)) }
         case .readMany(let keys):
-            consistentRead(keys, keepsValues) { [port] result in
-                if isUse, case .reads(let reads) = result {
-                    port.noteUses(of: zip(keys, reads).filter { $1.value != nil }.map(\.0))
+            consistentRead(keys, keepsValues) { [self] result in
+                if case .reads(let reads) = result {
+                    if isUse { port.noteUses(of: zip(keys, reads).filter { $1.value != nil }.map(\.0)) }
+                    for read in reads where isLookup { lookups.count(isFound: read.value != nil) }
                 }
                 completion(result)
             }

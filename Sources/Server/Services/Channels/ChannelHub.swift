@@ -188,6 +188,8 @@ package final class ChannelHub: Sendable {
         if let finished { end(finished) }
     }
 
+    var uses: [ChannelUse] { state.withLock { $0.table.uses } }
+
     private static func result(of question: ChannelQuestion, _ report: ChannelReport, for login: Login) -> CacheResult {
         guard let names = report.names.map(Set.init) else {
             let text = "PUBSUB lists \(ChannelLimits.listedNames) names of a node, so use a short and narrow pattern"

@@ -37,7 +37,7 @@ package enum ChannelQuestion: Sendable, Equatable {
 /// A channel or a pattern of channels.
 package struct Topic: Sendable, Hashable {
     /// Every node has all sharded channels. They differ from the others only in having names of their own.
-    package enum Kind: UInt8, ByteCodable, Sendable { case channel, pattern, shardChannel }
+    package enum Kind: UInt8, ByteCodable, Sendable, CaseIterable { case channel, pattern, shardChannel }
 
     package let name: [UInt8]
     package let kind: Kind

@@ -81,6 +81,19 @@ struct SubscriberTable {
 
     var anyPatternSubscriber: Subscriber? { patterns.first?.value.first?.value }
 
+    /// Those with the most subscribers, found without sorting them all.
+    var uses: [ChannelUse] {
+        var found: [ChannelUse] = []
+        var least = 0
+        for (topic, subscribers) in [channels, patterns].joined() where subscribers.count > least {
+            found.append(ChannelUse(topic: topic, subscribers: subscribers.count))
+            guard found.count == 2 * ChannelUse.limit else { continue }
+            found = Array(found.sorted { $0.subscribers > $1.subscribers }.prefix(ChannelUse.limit))
+            least = found[ChannelUse.limit - 1].subscribers
+        }
+        return found
+    }
+
     /// Returns the most comparisons that the patterns take for a channel.
     func steps(toMatch channel: [UInt8]) -> Int { patternWeight * (channel.count + Self.stepsPerPattern) }
 

@@ -193,7 +193,7 @@ extension CacheService {
             }
         }
         guard keys.count > 1 else { return take(from: keys[0]) }
-        perform(.readMany(keys), keepsValues: false) { result in
+        perform(.readMany(keys), keepsValues: false, isLookup: false) { result in
             guard case .reads(let reads) = result else { return completion(result) }
             guard let first = reads.firstIndex(where: { $0.value != nil }) else {
                 return completion(.collected([], keys: []))

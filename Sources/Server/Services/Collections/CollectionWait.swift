@@ -124,7 +124,7 @@ package final class CollectionWait {
     private func look(at position: Int) {
         guard position < keys.count else { return sleep() }
         guard type != .stream, !room.flowing.contains(keys[position]) else { return take(at: position) }
-        service.perform(.read(keys[position]), keepsValues: false) { [self] in
+        service.perform(.read(keys[position]), keepsValues: false, isLookup: false) { [self] in
             guard case .read(let read) = $0 else { return end($0) }
             // As in Redis, a key that gets another type does not end a wait.
             let isWorthTrying = place == nil ? read.value != nil : read.collection?.type == type

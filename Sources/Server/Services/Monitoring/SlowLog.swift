@@ -7,13 +7,28 @@ package import SynclineTelemetry
 
 /// Keeps the latest slow operations of both front ends. Any thread may use it.
 package final class SlowLog: Sendable {
+    /// Its texts are made when it is read, because under overload everything is slow.
+    private struct Entry {
+        var operation: SlowOperation
+        let client: ClientAddress
+        let trace: TraceContext?
+
+        var whole: SlowOperation {
+            var whole = operation
+            whole.address = client.text
+            whole.traceID = trace?.traceID
+            whole.spanID = trace?.spanID
+            return whole
+        }
+    }
+
     /// Front ends compare with this themselves, so that a fast operation costs nothing more.
     package let threshold: TimeAmount
     package let capacity: Int
     private let logger: Logger
     private let counter: Counter
     private let throttle = LogThrottle()
-    private let state = Mutex((nextID: 0, entries: CircularBuffer<SlowOperation>()))
+    private let state = Mutex((nextID: 0, entries: CircularBuffer<Entry>()))
 
     package init(threshold: TimeAmount, capacity: Int, logger: Logger, counter: Counter) {
         (self.threshold, self.capacity, self.logger, self.counter) = (threshold, capacity, logger, counter)
@@ -23,10 +38,11 @@ package final class SlowLog: Sendable {
     package static let disabled =
         SlowLog(threshold: .nanoseconds(.max), capacity: 0, logger: Logger(label: ""), counter: Counter("", ""))
 
-    /// `command` comes from the catalogue, so the only text of a client that is kept is the name of its object.
+    /// `command` and `detail` come from the catalogue, so the only texts of a client that are kept are names.
     package func record(
         _ request: ServiceRequest,
         as command: String,
+        detail: String? = nil,
         by accessContext: AccessContext,
         took: TimeAmount,
         trace: TraceContext? = nil
@@ -35,18 +51,21 @@ package final class SlowLog: Sendable {
         guard !request.mayWait else { return }
         counter.increment()
         guard capacity > 0 else { return }
-        var entry = SlowOperation(request, command, accessContext, took, trace ?? request.messageTrace)
+        let operation = SlowOperation(request, as: command, detail: detail, by: accessContext.login, took: took)
+        var entry = Entry(operation: operation, client: accessContext.address, trace: trace ?? request.messageTrace)
         state.withLock { state in
-            entry.id = state.nextID
+            entry.operation.id = state.nextID
             state.nextID += 1
             if state.entries.count == capacity { state.entries.removeLast() }
             state.entries.prepend(entry)
         }
         guard let count = throttle.pass() else { return }
+        let whole = entry.whole
         let fields: [String: String?] = [
-            "command": command, "name": entry.name, "duration_us": "\(entry.microseconds)",
-            LogKeys.address: entry.address, "principal": entry.principal, "trace_id": entry.trace?.traceID,
-            "span_id": entry.trace?.spanID, LogKeys.count: "\(count)",
+            "command": command, "detail": whole.detail, "name": whole.names.first,
+            "duration_us": "\(whole.microseconds)",
+            LogKeys.address: whole.address, "principal": whole.principal, "trace_id": whole.traceID,
+            "span_id": whole.spanID, LogKeys.count: "\(count)",
         ]
         logger.notice("an operation was slow", metadata: fields.compactMapValues { $0.map { .string($0) } })
     }
@@ -55,8 +74,10 @@ package final class SlowLog: Sendable {
 
     /// Returns the newest first.
     package func entries(for reader: Login, limit: Int) -> [SlowOperation] {
-        state.withLock { Array($0.entries.prefix(limit)) }.map { $0.shown(to: reader) }
+        entries(limit: limit).map { $0.shown(to: reader) }
     }
+
+    func entries(limit: Int) -> [SlowOperation] { state.withLock { Array($0.entries.prefix(limit)) }.map(\.whole) }
 
     /// Returns how many entries were removed. Ids go on rising, so that a collector misses nothing.
     @discardableResult

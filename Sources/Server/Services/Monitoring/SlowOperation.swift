@@ -1,66 +1,102 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import SynclineAccessCore
+import SynclineCacheCore
 import SynclineFormats
-import SynclineLoopSupport
-package import SynclineTelemetry
+package import SynclinePrimitives
+import SynclineTelemetry
 
-/// An entry of the slow log. Its texts are made when it is read, because under overload everything is slow.
-package struct SlowOperation: Sendable {
+/// An entry of the slow log.
+package struct SlowOperation: Sendable, FieldList {
+    /// A key, queue, lock or channel.
+    private struct Object: Sendable, Hashable, FieldList {
+        static var vacant: Object { Object(service: "", name: []) }
+
+        var service: String
+        var name: [UInt8]
+        var database: Int?
+
+        var permission: Permission { Permission(.read, Service(rawValue: service), name, database: database) }
+
+        mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+            try coder.field(&service)
+            try coder.bytes(&name, limit: SlowOperation.nameBytes + 1)
+            try coder.field(&database)
+        }
+    }
+
     /// No grant is longer, so what is cut off cannot decide who may see the name.
     static let nameBytes = Grant.maxBytes
+    static let maxNames = 8
+    package static var vacant: SlowOperation { SlowOperation() }
 
     package var id = 0
-    package let unixMilliseconds: Int64
-    package let microseconds: Int64
-    package let command: String
+    package private(set) var unixMilliseconds: Int64 = 0
+    package private(set) var microseconds: Int64 = 0
+    package private(set) var command = ""
+    /// A script's SHA-1, or the commands of an EXEC.
+    package private(set) var detail: String?
+    /// The number of names that it leaves out, counting repetitions.
+    package private(set) var moreNames = 0
+    package internal(set) var address: String?
     package private(set) var principal: String?
-    package let trace: TraceContext?
-    private var client: ClientAddress?
-    private var object: Permission?
+    package internal(set) var traceID: String?
+    package internal(set) var spanID: String?
+    private var objects: [Object] = []
 
-    init(
-        _ request: ServiceRequest,
-        _ command: String,
-        _ accessContext: AccessContext,
-        _ took: TimeAmount,
-        _ trace: TraceContext?
-    ) {
-        object = request.abridged.permissions(of: accessContext.login).first { $0.extent == .exact }
-            .map { Permission(.read, $0.service, Array($0.name.prefix(Self.nameBytes + 1)), database: $0.database) }
+    private init() {}
+
+    init(_ request: ServiceRequest, as command: String, detail: String?, by login: Login, took: TimeAmount) {
         microseconds = took.nanoseconds / 1_000
         unixMilliseconds = WallClock.milliseconds - microseconds / 1_000
         self.command = command
-        self.trace = trace
-        client = accessContext.address
-        principal = accessContext.login.kind == .principal ? accessContext.login.name : nil
+        self.detail = detail
+        principal = login.kind == .principal ? login.name : nil
+        var named: [Permission] = []
+        if case .cache(let asked) = request {
+            let keys = asked.firstKeys(Self.maxNames)
+            named = keys.first.map { .cache(.read, $0) }
+            moreNames = keys.more
+            if case .script(let call) = asked { self.detail = call.digest }
+        }
+        if named.isEmpty { named = request.permissions(of: login).filter { $0.extent == .exact } }
+        for permission in named {
+            let name = Array(permission.name.prefix(Self.nameBytes + 1))
+            let object = Object(service: permission.service?.rawValue ?? "", name: name, database: permission.database)
+            guard !objects.contains(object) else { continue }
+            if objects.count < Self.maxNames { objects.append(object) } else { moreNames += 1 }
+        }
     }
 
-    package var address: String? { client?.text }
-
-    package var name: String? {
-        guard let bytes = object?.name else { return nil }
-        return String(decoding: bytes.prefix(Self.nameBytes), as: UTF8.self) + (bytes.count > Self.nameBytes ? "…" : "")
+    package var names: [String] {
+        objects.map {
+            String(decoding: $0.name.prefix(Self.nameBytes), as: UTF8.self)
+                + ($0.name.count > Self.nameBytes ? "…" : "")
+        }
     }
 
     /// Who asked is shown by the rule of `CLIENT LIST`.
     func shown(to reader: Login) -> SlowOperation {
         var shown = self
-        if let object, !reader.may(object) { shown.object = Permission(.read, object.service, Array("(hidden)".utf8)) }
-        if principal != reader.name, !reader.may(.node(.admin)) { (shown.client, shown.principal) = (nil, nil) }
+        for place in objects.indices where !reader.may(objects[place].permission) {
+            shown.objects[place].name = Array("(hidden)".utf8)
+        }
+        if principal != reader.name, !reader.may(.node(.admin)) {
+            shown.address = nil
+            shown.principal = nil
+        }
         return shown
     }
-}
 
-extension ServiceRequest {
-    /// The request's beginning. An entry names only the first key, and listing all of them would take long.
-    fileprivate var abridged: ServiceRequest {
-        switch self {
-        case .cache(.readMany(let keys)), .cache(.watch(let keys)): .cache(.readMany(Array(keys.prefix(1))))
-        case .cache(.writeMany(let writes)), .cache(.setAll(let writes, _)): .cache(.writeMany(Array(writes.prefix(1))))
-        case .cache(.transaction(let whole)) where whole.requests.count > LoopTurns.items:
-            .cache(.transaction(RequestTransaction(checks: whole.checks, requests: [whole.requests[0]])))
-        default: self
+    package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.field(&id)
+        try coder.field(&unixMilliseconds)
+        try coder.field(&microseconds)
+        try coder.field(&command)
+        try coder.field(&moreNames)
+        try coder.field(&objects)
+        for text in [\Self.detail, \.address, \.principal, \.traceID, \.spanID] {
+            try coder.field(&self[keyPath: text])
         }
     }
 }

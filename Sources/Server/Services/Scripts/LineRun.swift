@@ -19,6 +19,8 @@ struct LineRun {
         self.host = host
     }
 
+    var lookups: KeyLookups { overlay.lookups }
+
     mutating func run(_ program: ScriptProgram, _ call: ScriptCall) -> (reply: ScriptReply, calls: Int)? {
         guard call.keys.count <= ConvoyLimits.memberKeys, learn(call.declaredKeys), let done = perform(program, call),
             isOneMoment

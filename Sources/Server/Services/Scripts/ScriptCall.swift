@@ -24,6 +24,13 @@ package struct ScriptCall: Sendable, Equatable {
         (self.body, self.keys, self.arguments, self.isReadOnly) = (body, keys, arguments, isReadOnly)
     }
 
+    var digest: String {
+        switch body {
+        case .source(let source): ScriptStore.digest(source)
+        case .digest(let digest): String(digest.prefix(40))
+        }
+    }
+
     /// What is too long for a key is only an argument, and a command that takes it for a key fails.
     var declaredKeys: [CacheKey] {
         keys.compactMap { $0.count <= CacheLimits.keyBytes ? CacheKey($0, in: database) : nil }

@@ -90,6 +90,7 @@ package struct CacheTransacted: Sendable, Equatable {
     package var unchanged: Set<CacheKey> = []
     /// The values of these keys were returned.
     package var shown: [Shown] = []
+    package var lookups = KeyLookups()
     /// The number of calls that scripts made, which count against the caller's rate.
     package var calls = 0
     /// The messages to publish now that it has committed.

@@ -11,42 +11,6 @@ import SynclinePrimitives
 /// *forwarded* key go to its home as they are, so they meet no conflict. Their answers are known only after that has
 /// committed, when the requests are performed a second time.
 package struct TransactionOverlay {
-    struct Line {
-        let key: CacheKey
-        /// What was read, or nil for a key that was not read.
-        var base: LineData?
-        var draft = KeyDraft()
-        /// An answer or a change depends on `base`.
-        var isSeen = false
-        /// A read has returned the key.
-        var isShown = false
-        /// Whether a request has done more than to look at the key.
-        var isUsed = false
-        /// Whether the convoy's running member has used the key.
-        var isTouched = false
-        /// The operations for the key's home, or nil unless the key is forwarded.
-        var forwarded: [CacheOperation]?
-        /// The home's result, known once the transaction has committed. Each answer is taken from it when its request
-        /// is performed.
-        var outcome: (answers: ArraySlice<CacheAnswer>, version: CacheVersion)?
-
-        /// Whether the key was read, and found absent.
-        private var wasAbsent: Bool {
-            if let base { base.value == nil } else { PlantedServiceBug.unreadKeyIsAbsent.isPlanted }
-        }
-
-        /// Whether the key is a part of the commit, and its bytes if so.
-        var isNeeded: Bool { isSeen || draft.isChanged }
-        @inline(__always) var neededBytes: Int { isNeeded ? (base?.bytes ?? 0) + draft.changedBytes : 0 }
-
-        /// The line's operations in the `CacheTransaction`.
-        var operations: [CacheOperation] {
-            if let forwarded { return forwarded }
-            let staysAbsent = isSeen && wasAbsent && draft.current.value == nil
-            return draft.isChanged && !staysAbsent ? draft.operations : []
-        }
-    }
-
     private(set) var lines: [Line] = []
     /// The bytes of the values that were read and of those that were changed.
     private(set) var bytes = 0
@@ -79,6 +43,10 @@ package struct TransactionOverlay {
     var consultations = Consultations()
     /// Whether a request has been given the members of a collection, which may be the names of keys.
     var hasListedMembers = false
+    /// Those of the transaction or of the convoy's running member.
+    private(set) var lookups = KeyLookups()
+    /// Whether the homes have answered, so that only the reads of forwarded keys are new.
+    private var hasOutcomes = false
 
     init(encryption: EncryptingCachePort?) { self.encryption = encryption }
 
@@ -248,6 +216,7 @@ package struct TransactionOverlay {
     mutating func beginMember() {
         journal = []
         hasMemberWritten = false
+        lookups = KeyLookups()
         messages = []
         consultations.dropRequest()
     }
@@ -363,7 +332,16 @@ package struct TransactionOverlay {
     private mutating func show(_ key: CacheKey) -> CacheRead {
         let place = touch(key)
         lines[place].isShown = true
-        return look(at: place)
+        let read = look(at: place)
+        if hasOutcomes == (lines[place].forwarded != nil) { lookups.count(isFound: read.value != nil) }
+        return read
+    }
+
+    /// A command may take several reads of one collection, so only the first counts. One that the transaction also
+    /// writes at its home counts as found.
+    private mutating func showCollection(at place: Int) {
+        guard !exchange(&lines[place].isShown, with: true) else { return }
+        lookups.count(isFound: lines[place].forwarded != nil || lines[place].draft.current.value != nil)
     }
 
     mutating func look(_ key: CacheKey) -> CacheRead { look(at: touch(key)) }
@@ -401,7 +379,7 @@ package struct TransactionOverlay {
         }
         let place = touch(key)
         let inner = if case .collection(let inner) = operation { inner } else { CollectionOperation?.none }
-        if inner?.isWrite == false { lines[place].isShown = true } else { noteWrite(needsRoom: operation.storesValue) }
+        if inner?.isWrite == false { showCollection(at: place) } else { noteWrite(needsRoom: operation.storesValue) }
         if isUse { lines[place].isUsed = true }
         guard lines[place].forwarded == nil else { return forward(operation, place) }
         let before = lines[place].draft.changedBytes
@@ -470,6 +448,7 @@ package struct TransactionOverlay {
 
     /// From now on the requests get the homes' answers for the forwarded keys.
     mutating func take(_ outcomes: [StepOutcome], of steps: [TransactionStep]) {
+        hasOutcomes = true
         for (step, outcome) in zip(steps, outcomes) where !step.operations.isEmpty {
             lines[place(step.key)].outcome = (outcome.answers[...], outcome.version)
             if !zip(step.operations, outcome.answers).contains(where: { $0.mayHaveChanged(answering: $1) }) {
@@ -483,6 +462,7 @@ package struct TransactionOverlay {
             requests: requests,
             results: results,
             unchanged: unchanged,
+            lookups: lookups,
             calls: calls,
             messages: messages
         )
