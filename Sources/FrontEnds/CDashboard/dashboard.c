@@ -41,8 +41,13 @@ const unsigned char *syncline_dashboard_script(void) {
 #embed "Page/message.js" suffix(,)
 #embed "Page/messages.js" suffix(,)
 #embed "Page/queue.js" suffix(,)
+#embed "Page/key.js" suffix(,)
+#embed "Page/keys.js" suffix(,)
 #embed "Page/cache.js" suffix(,)
 #embed "Page/line.js" suffix(,)
+#embed "Page/channels.js" suffix(,)
+#embed "Page/clients.js" suffix(,)
+#embed "Page/slow-log.js" suffix(,)
 #embed "Page/events.js" suffix(,)
 #embed "Page/main.js" suffix(,)
         0};

@@ -102,7 +102,7 @@ def test_a_narrow_token_sees_and_does_only_what_it_may_until_it_is_revoked(brows
         same(page.each("dialog[open]"), [])
         audit(page, "narrow-grants")
         act(page, "Purge", "mail", "removed 12 messages")
-        for view in ("Cluster", "Locks", "Cache", "Events"):
+        for view in ("Cluster", "Locks", "Keys", "Cache", "Channels", "Clients", "Slow log", "Events"):
             page.activate(view)
             page.shows(view, "h1")
             page.shows("Your token may not see")

@@ -1,24 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads, redrives and deletes single messages in the dashboard."""
 
-from urllib.parse import quote, urlencode
+from urllib.parse import quote
 
 import pytest
 
-from harness import Cluster, eventually, same
+from harness import eventually, same
 from support.browser import Browser
-from support.dashboard import act, agree, cells, log_in, visit
+from support.dashboard import act, agree, cells, go_to, log_in, switch_to, visit
 from support.dashboard_audit import audit
 from support.dashboard_data import MARKUP
+from support.sqs import Queue, endpoint, nodes
 
 pytestmark = pytest.mark.needs("chromium")
 
 
 @pytest.fixture(scope="module")
 def node():
-    with Cluster(1, flags=["--shards", 2]) as cluster:
-        cluster.use_admin_token()
-        cluster.start()
+    with nodes(1, "--shards", 2, signed=True) as cluster:
         yield cluster[0]
 
 
@@ -37,7 +36,7 @@ def page(browser, node):
 
 
 def open_queue(page, name, **more):
-    page.evaluate(f"location.hash = 'queue?{urlencode({'name': name} | more)}'")
+    go_to(page, "queue", name=name, **more)
 
 
 def lists(page, *bodies):
@@ -126,6 +125,34 @@ def test_one_letter_returns_from_a_dead_letter_queue(page, node, name, target, o
     same(eventually("the letter is back", lambda: take(node, name))[0]["body"], "returns")
 
 
+def test_the_dead_letters_of_sqs_queues_count_once_while_they_wait_in_their_dead_letter_queue(page, node):
+    client = endpoint(node).client()
+    target = Queue(client, "sqs-failed").create()
+    for name in ("sqs-mail", "sqs-orders"):
+        source = Queue(client, name).create(RedrivePolicy=target.as_target(), VisibilityTimeout=0)
+        source.send()
+        eventually("the message has died", lambda source=source: not source.receive() and source.counts() == [0, 0, 0])
+    go_to(page, "queues", filter="sqs-")
+    agree("the dead letters", lambda: cells(page, "Queues", "Name", "Dead letters"),
+          lambda: [("sqs-failed", "0"), ("sqs-mail", "2 in sqs-failed"), ("sqs-orders", "2 in sqs-failed")])
+    same(page.figures()["Dead letters"], "2")
+    audit(page, "sqs-queues")
+    page.activate("sqs-orders")
+    page.shows("Waiting receives")
+    same((page.figures()["Dead letters"], page.figures()["dead lettered"]), ("2", "1"))
+    target.purge_queue()
+    agree("the count", lambda: page.figures()["Dead letters"], lambda: "0")
+
+
+def test_a_dead_letter_queue_that_the_token_may_not_read_is_not_counted_as_empty(page, node):
+    node.resp().must("QUEUE.DECLARE", "open", "DEADLETTER", "closed")
+    switch_to(page, node, "outsider", "read queue:open")
+    agree("the dead letters", lambda: cells(page, "Queues", "Dead letters"), lambda: [("– in closed",)])
+    page.activate("open")
+    page.shows("Waiting receives")
+    same(page.figures()["Dead letters"], "0+")
+
+
 @pytest.mark.parametrize("verb, problem", [("Redrive", "was not moved"), ("Delete", "no message")])
 def test_an_action_on_a_message_that_has_gone_says_so(page, node, verb, problem):
     bury(node, verb, "body")
@@ -138,8 +165,7 @@ def test_an_action_on_a_message_that_has_gone_says_so(page, node, verb, problem)
 
 def test_a_reader_is_told_which_grant_an_action_needs(page, node):
     bury(node, "guarded", "body")
-    page.activate("Log out")
-    log_in(page, node.create_token("reader", "read queue:guarded"))
+    switch_to(page, node, "reader", "read queue:guarded")
     page.activate("guarded")
     page.shows("guarded", "h2")
     page.activate("Dead")

@@ -4,7 +4,7 @@
 import pytest
 
 from harness import eventually, same
-from support.dashboard import agree, all_cells, cells, log_in, shards, visit
+from support.dashboard import agree, all_cells, cells, go_to, log_in, shards, visit
 from support.dashboard_audit import audit, is_dark
 from support.dashboard_data import MARKUP
 
@@ -24,7 +24,8 @@ def test_a_wrong_token_is_refused_and_the_right_one_is_kept_only_in_the_tab(brow
 
 
 def test_tab_reaches_every_control_and_shows_the_focus(page):
-    for name in ["Cluster", "Locks", "Queues", "Cache", "Events", "Pause", "Theme", "Log out"]:
+    for name in ["Cluster", "Locks", "Queues", "Keys", "Cache", "Channels", "Clients", "Slow log", "Events", "Pause",
+                 "Theme", "Log out"]:
         page.press("Tab")
         same((page.focused(), page.each(":focus", "getComputedStyle(e).outlineStyle")), ([name], ["solid"]))
 
@@ -84,11 +85,13 @@ def test_the_queues_view_lists_and_sorts_all_queues(page, cluster):
     page.activate("Queues")
     page.shows("of 500")
     queues = node.http("GET", "/v1/queues?limit=1000").json["queues"]
-    same(sorted(all_cells(page, "Queues", "Name", "Ready", "In flight", "Dead")),
-         sorted(tuple(str(queue[name]) for name in ("name", "ready", "in_flight", "dead")) for queue in queues))
-    page.activate("Dead")
-    page.activate("Dead")
-    same((page.rows("Queues")[0]["Name"], page.each('[aria-sort="ascending"]')), ("mail", ["Dead"]))
+    same(sorted(all_cells(page, "Queues", "Name", "Ready", "In flight")),
+         sorted(tuple(str(queue[name]) for name in ("name", "ready", "in_flight")) for queue in queues))
+    page.activate("Dead letters")
+    same(cells(page, "Queues", "Name", "Dead letters")[:2], [("orders", "2"), ("mail", "1 in {mail}.dead")])
+    same(page.figures()["Dead letters"], "3")
+    page.activate("Dead letters")
+    same((page.rows("Queues")[0]["Name"], page.each('[aria-sort="ascending"]')), (MARKUP, ["Dead letters"]))
     audit(page, "queues")
 
 
@@ -101,6 +104,13 @@ def test_a_queue_has_a_view_of_its_own(page):
     audit(page, "queue")
 
 
+def test_a_node_that_does_not_serve_the_cache_finds_and_shows_keys(page):
+    go_to(page, "keys", match="user:7")
+    page.shows("found 1 key")
+    page.activate("user:7")
+    agree("the value", lambda: cells(page, "Contents", "Value"), lambda: [("7",)])
+
+
 def test_the_cache_view_agrees_with_the_api_and_follows_a_key(page, cluster):
     def wanted(node):
         cache = node.http("GET", "/v1/cache").json
@@ -108,7 +118,7 @@ def test_the_cache_view_agrees_with_the_api_and_follows_a_key(page, cluster):
         return (f"{round(ratio, 1):g}%", *(str(cache["lines"][state]) for state in "MESI"))
 
     page.activate("Cache")
-    agree("the caches", lambda: cells(page, "Caches", "Hit ratio", "Modified", "Exclusive", "Shared", "Invalid")[:2],
+    agree("the caches", lambda: cells(page, "Caches", "Hit ratio", "Modified", "Exclusive", "Shared", "No copy")[:2],
           lambda: [wanted(node) for node in cluster[:2]])
     page.fill("input", MARKUP)
     page.press("Enter")
@@ -116,8 +126,8 @@ def test_the_cache_view_agrees_with_the_api_and_follows_a_key(page, cluster):
     first, second = cluster[0].resp(), cluster[1].resp()
     first.must("SET", MARKUP, 1)
     eventually("the line is shared", lambda: first("GET", MARKUP) and second("GET", MARKUP)
-               and page.each("dd") == ["Shared", "Shared", "Invalid"])
+               and page.each("dd") == ["Shared", "Shared", "No copy"])
     eventually("the line is modified", lambda: second("SET", MARKUP, 2, "DURABILITY", "VOLATILE")
-               and page.each("dd") == ["Invalid", "Modified", "Invalid"])
-    assert len(page.rows("Changes of the line")) >= 3
+               and page.each("dd") == ["No copy", "Modified", "No copy"])
+    assert len(page.rows("Changes of the copies")) >= 3
     audit(page, "cache")

@@ -3,6 +3,7 @@
 
 import contextlib
 from collections.abc import Callable, Iterator
+from urllib.parse import urlencode
 
 from harness import HOST, Cluster, Node, eventually, same
 from support.browser import Browser
@@ -24,7 +25,7 @@ def filled_cluster() -> Iterator[Cluster]:
 
 
 def browser_for(cluster: Cluster) -> Browser:
-    certificates = [node.flags[node.flags.index("--tls-cert") + 1] for node in cluster]
+    certificates = [node.flags[node.flags.index("--tls-cert") + 1] for node in cluster if cluster.ca]
     return Browser(cluster.path("browser"), certificates)
 
 
@@ -50,9 +51,20 @@ def log_in(page: Browser, token: str) -> None:
     page.press("Enter")
 
 
+def switch_to(page: Browser, node: Node, name: str, *grants: str) -> None:
+    """Logs in anew, with a token that has only these grants."""
+    page.activate("Log out")
+    log_in(page, node.create_token(name, *grants))
+    page.shows(f"logged in as {name}")
+
+
 def open_view(page: Browser, name: str) -> None:
     page.activate(name)
     page.shows(name, "h1")
+
+
+def go_to(page: Browser, view: str, **parameters: object) -> None:
+    page.evaluate(f"location.hash = '{view}?{urlencode(parameters)}'")
 
 
 def listen(page: Browser) -> None:

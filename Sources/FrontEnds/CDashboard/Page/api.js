@@ -21,7 +21,11 @@ async function request(path, {
   throw Object.assign(new Error(sentence(problem.detail ?? `the answer has the status ${status}`)), { status });
 }
 
-const get = async (path, query = {}) => (await request(`${path}?${new URLSearchParams(query)}`)).json();
+/** A value may be the `{ base64 }` of bytes that are no text, which URLSearchParams would spoil. */
+const queryValue = value =>
+  (value.base64 ? atob(value.base64).replace(/./gs, byte => `%${hex(byte)}`) : encodeURIComponent(value));
+const queryString = query => Object.entries(query).map(([name, value]) => `${name}=${queryValue(value)}`).join("&");
+const get = async (path, query = {}) => (await request(`${path}?${queryString(query)}`)).json();
 /** Names stand in the query, because browsers and proxies rewrite dots and slashes in a path. */
 const post = async (path, names, body = {}) =>
   (await request(`${path}?${new URLSearchParams(names)}`, { body })).json();
@@ -58,5 +62,10 @@ class Source {
 
   show(view) {
     return this.data ? view(this.data) : hint(this.error ? "There is nothing to show." : "The data is loading…");
+  }
+
+  /** Shows nothing of an answer to another argument. */
+  showFor(argument, view) {
+    return argument === this.argument ? this.show(view) : hint("The data is loading…");
   }
 }

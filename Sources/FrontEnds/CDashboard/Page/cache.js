@@ -2,13 +2,13 @@
 // The cache view compares the nodes' caches.
 
 const LINE_STATES = {
-  M: { word: "Modified", tone: "tone-4" },
-  E: { word: "Exclusive", tone: "tone-3" },
-  S: { word: "Shared", tone: "good" },
-  I: { word: "Invalid", tone: "plain" },
+  M: { word: "Modified", tone: "tone-4", figure: "cache_modified" },
+  E: { word: "Exclusive", tone: "tone-3", figure: "cache_exclusive" },
+  S: { word: "Shared", tone: "good", figure: "cache_shared" },
+  // MESI calls this state invalid, which would read as damage.
+  I: { word: "No copy", tone: "plain", figure: "cache_invalid" },
 };
-const STATE_FIGURES =
-  Object.values(LINE_STATES).map(state => ({ ...state, figure: `cache_${state.word.toLowerCase()}` }));
+const STATE_FIGURES = Object.values(LINE_STATES);
 const hitRatio = read => read("cache_hits_total") / (read("cache_hits_total") + read("cache_misses_total"));
 
 function hitRatios(timeline) {
@@ -27,7 +27,7 @@ const cacheTable = new Table("Caches", { key: node => node.name }, [
   numberColumn("Hit ratio", node => hitRatio(figure => node.report?.[figure]), percent),
   figureColumn("Hits", "cache_hits_total"),
   figureColumn("Misses", "cache_misses_total"),
-  { label: "Lines", show: stateBar },
+  { label: "Cached copies", show: stateBar },
   ...STATE_FIGURES.map(({ word, figure }) => figureColumn(word, figure)),
   figureColumn("Evictions", "cache_evictions_total"),
   figureColumn("Memory", "cache_bytes", bytes),
@@ -40,15 +40,17 @@ const cacheSummary = ({ nodes }) => [
     chart("Operations per second", ["Hits", "Misses", "Writes", "Invalidations"].map(label =>
       clusterRates(label, `cache_${label.toLowerCase()}_total`)))),
   card("Each node since its start", cacheTable.render(nodes),
-    box("row legend", STATE_FIGURES.map(({ tone, word }) => swatch(tone, word)))),
+    box("row legend", STATE_FIGURES.map(({ tone, word }) => swatch(tone, word))),
+    hint("All four states are healthy. A modified copy is the only one, at the node that wrote the key last. An "
+      + "exclusive copy is at the key's only reader, and a shared one may be at other nodes too.")),
 ];
 
 const cacheView = {
   title: "Cache",
   service: "cache",
-  sources: () => (parameter("key") && may("read", "cache", parameter("key")) ? [[keyLine, parameter("key")]] : []),
+  sources: () => (mayReadKey(chosenKey()) ? [[keyLine, keyId(chosenKey())]] : []),
   render: () => [
     may("read", "node") ? overview.show(cacheSummary) : lacksGrant("the nodes' caches", "read node:*"),
-    lineCard(parameter("key")),
+    lineCard(chosenKey()),
   ],
 };

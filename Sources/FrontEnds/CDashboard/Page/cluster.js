@@ -38,12 +38,14 @@ function transferButton({ shard, leader, replicas }) {
     consequence: `${leader} hands over the leadership of this shard, whose requests wait for a moment.`,
     fields: field("Next leader", h("select", { name: "target" }, targets.map(name => h("option", {}, name)))),
     tone: "tone-0",
-    run: ({ target }) => post("v1/cluster/leaders", {}, { shard, target }).then(() => `${target} leads shard ${shard}.`),
+    run: ({ target }) =>
+      post("v1/cluster/leaders", {}, { shard, target }).then(() => `${target} leads shard ${shard}.`),
   });
 }
 
 const nodeTable = new Table("Nodes", { key: node => node.name }, [
-  textColumn("Node", node => node.name, node => [nodeLabel(node.name), node.self && badge("plain", "this node")]),
+  textColumn("Node", node => node.name, node => [nodeLabel(node.name), node.self && badge("plain", "this node"),
+    node.name === overview.data.sentinel_node && badge("tone-0", "named by Sentinel")]),
   { label: "State", show: node => [membershipBadge(node), nodeState(node)] },
   { ...textColumn("Zone", node => node.zone ?? "–"), isShown: nodes => nodes.some(node => node.zone) },
   { label: "Address", show: node => node.client_address ?? "–" },

@@ -3,7 +3,7 @@
 
 const HISTORY_SAMPLES = 150;
 
-/** A timeline keeps the latest samples of one node or queue. */
+/** A timeline keeps the latest samples of one node, queue or client. */
 class Timeline {
   constructor(samples = []) {
     this.samples = samples;
@@ -31,10 +31,10 @@ class Timeline {
   }
 }
 
-/** Gives each item the timeline of its namesake in the previous answer, with one more sample. */
-function extendTimelines(items, previous, figuresOf) {
-  const [time, timelines] = [Date.now(), new Map(previous?.map(item => [item.name, item.timeline]))];
-  for (const item of items) item.timeline = (timelines.get(item.name) ?? new Timeline()).with(time, figuresOf(item));
+/** Gives each item the timeline that its `key` had in the previous answer, with one more sample. */
+function extendTimelines(items, previous, figuresOf, key = "name") {
+  const [time, timelines] = [Date.now(), new Map(previous?.map(item => [item[key], item.timeline]))];
+  for (const item of items) item.timeline = (timelines.get(item[key]) ?? new Timeline()).with(time, figuresOf(item));
 }
 
 /** Adds up the known values that have the same time. */

@@ -8,12 +8,13 @@ sessionStorage.removeItem("problem");
 const caller = new Source(async () => ({ ...(await get("version")), ...(await get("v1/whoami")) }), 5000);
 const needsLogin = () => AUTH === "required" && !login.token;
 
-/** Tells whether a grant covers the name, or any name if none is given. The node checks every request itself. */
-function may(verb, service, name) {
+/** Tells whether a grant covers the name and database, or any if none is given. The node checks each request too. */
+function may(verb, service, name, db) {
   return (caller.data?.grants ?? []).some(grant => {
     if (grant === "all") return true;
-    const [, verbs, granted, pattern] = grant.match(/^(\S+) (\w+):(.*)$/s);
+    const [, verbs, granted, database = "0", pattern] = grant.match(/^(\S+) (\w+)(?:\/([\d*]+))?:(.*)$/s);
     if (granted !== service || !verbs.split(",").includes(verb)) return false;
+    if (db !== undefined && database !== "*" && Number(database) !== db) return false;
     return name === undefined || (pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : name === pattern);
   });
 }

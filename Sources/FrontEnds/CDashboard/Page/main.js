@@ -2,16 +2,18 @@
 // This chooses the view from the address, draws what surrounds it, and polls what it needs.
 
 const TICK_MS = 200;
-const TABS = { cluster: clusterView, locks: locksView, queues: queuesView, cache: cacheView, events: eventsView };
-const VIEWS = new Map(Object.entries({ ...TABS, queue: queueView, login: loginView }));
-const page = { isPaused: false };
+const TABS = {
+  cluster: clusterView, locks: locksView, queues: queuesView, keys: keysView, cache: cacheView,
+  channels: channelsView, clients: clientsView, slowlog: slowLogView, events: eventsView,
+};
+const VIEWS = new Map(Object.entries({ ...TABS, queue: queueView, key: keyView, login: loginView }));
+const page = { isPaused: false, visit: 0 };
 
 const parameters = () => new URLSearchParams(location.hash.split("?")[1]);
 const parameter = name => parameters().get(name) ?? "";
 
-function setParameter(name, value) {
-  const query = parameters();
-  query.set(name, value);
+function setParameters(values) {
+  const query = new URLSearchParams({ ...Object.fromEntries(parameters()), ...values });
   history.replaceState(null, "", `${location.hash.split("?")[0] || "#"}?${query}`);
   render();
 }
@@ -83,6 +85,7 @@ function tick() {
 
 addEventListener("hashchange", () => {
   login.problem = null;
+  page.visit += 1;
   render();
   byId("title").focus();
   tick();

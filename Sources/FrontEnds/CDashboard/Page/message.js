@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // This shows one message as text, and redrives or deletes it.
 
-const SHOWN_CHARACTERS = { row: 120, header: 1000, body: 65536 };
 const DEATH_CAUSES = { attempts: "out of attempts", rejected: "rejected" };
-const moment = known(new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "medium" }).format);
-const excerpt = (text, most) => (text.length > most ? `${text.slice(0, most).toWellFormed()}…` : text);
 /** A letter names the lane in which it died. */
 const originQueue = letter => letter.origin.split("#")[0];
 
@@ -12,11 +9,10 @@ const originQueue = letter => letter.origin.split("#")[0];
 function printable(value, most) {
   if (typeof value === "string") return excerpt(value, most);
   const first = atob(value.base64.slice(0, most - most % 4));
-  return excerpt(Array.from(first, byte => byte.charCodeAt(0).toString(16).padStart(2, "0")).join(" "), most);
+  return excerpt(Array.from(first, hex).join(" "), most);
 }
 
 const bodyText = (message, most) => printable(message.body ?? { base64: message.body_base64 ?? "" }, most);
-const binaryBadge = base64 => base64 && [badge("plain", "binary"), " "];
 
 function messageFacts(message) {
   const letter = message.dead_letter;

@@ -45,7 +45,7 @@ const messageTable = new Table("Messages", {
   { label: "Id", style: "wrap", show: message => message.id },
   { label: "Body", style: "wrap",
     show: message => [binaryBadge(message.body_base64), bodyText(message, SHOWN_CHARACTERS.row)] },
-  letterColumn("Died in", letter => link("queue", { name: originQueue(letter) }, originQueue(letter))),
+  letterColumn("Died in", letter => queueLink(originQueue(letter))),
   letterColumn("Cause", letter => badge("bad", DEATH_CAUSES[letter.cause])),
   letterColumn("Reason", letter => excerpt(letter.reason, SHOWN_CHARACTERS.row) || "–"),
   { label: "Deliveries", style: "numeric", show: message => count(message.deliveries) },
@@ -69,6 +69,6 @@ function messageList({ list, cursors, messages, hasMore }) {
 
 const messagesCard = ({ settings: { dead_letter: target } }) => card("Messages",
   box("row", Object.entries(DEPTHS).map(([label, state]) =>
-    button(label, () => setParameter("state", state), { "aria-pressed": String(state === chosenState()) })),
-  target && hint(["Its dead letters move to ", link("queue", { name: target }, target), "."])),
+    button(label, () => setParameters({ state }), { "aria-pressed": String(state === chosenState()) })),
+  target && hint(["Its dead letters move to ", queueLink(target), "."])),
   messagePage.show(messageList));

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // This view shows one queue. It reads the list, which a node answers even if it does not serve queues.
 
+const firstQueues = async prefix => (await get("v1/queues", { prefix, limit: 1 })).queues;
+
 const oneQueue = new Source(async name => {
-  const [queue] = (await get("v1/queues", { prefix: name, limit: 1 })).queues;
+  const [queue] = await firstQueues(name);
   if (queue?.name !== name) throw new Error(`There is no queue ${name} that you may see.`);
+  if (queue.settings.dead_letter) attachTargets([queue], await firstQueues(queue.settings.dead_letter));
   extendTimelines([queue], flatten([queueList.data?.queues, oneQueue.data]), chartedFigures);
   return queue;
 });

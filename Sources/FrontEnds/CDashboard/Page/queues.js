@@ -2,12 +2,32 @@
 // The queues view lists the queues with their depths and rates, and purges and redrives them.
 
 const QUEUE_PAGES = { size: 1000, most: 5 };
-const DEPTHS = { Ready: "ready", "In flight": "in_flight", Delayed: "delayed", Dead: "dead" };
+const LIVE_DEPTHS = { Ready: "ready", "In flight": "in_flight", Delayed: "delayed" };
+const DEPTHS = { ...LIVE_DEPTHS, Dead: "dead" };
 const FLOWS = { Published: "published_total", Delivered: "delivered_total", Acked: "acked_total" };
 const CHARTED = [...Object.values(DEPTHS), ...Object.values(FLOWS), "oldest_ready_ms"];
 const queueDepth = queue => sum(Object.values(DEPTHS), figure => queue[figure]);
 const oldestAge = queue => (queue.ready ? queue.oldest_ready_ms : NaN);
+const queueLink = name => link("queue", { name }, name);
+const lacksTarget = queue => queue.settings.dead_letter && !queue.target;
 const chartedFigures = queue => Object.fromEntries(CHARTED.map(figure => [figure, queue[figure]]));
+
+/** Gives each queue its dead-letter queue as `target`, if that is among those loaded. */
+function attachTargets(queues, loaded) {
+  const byName = new Map(loaded.map(queue => [queue.name, queue]));
+  for (const queue of queues) queue.target = byName.get(queue.settings.dead_letter);
+}
+
+/** All that a dead-letter queue holds counts, but only once if several queues share it. */
+function deadLetters(queues) {
+  const targets = new Set(flatten(queues.map(queue => queue.target)));
+  return sum([...targets], queueDepth) + sum(queues, queue => (targets.has(queue) ? 0 : queue.dead));
+}
+
+function deadLetterCell({ dead, target, settings: { dead_letter: name } }) {
+  if (!name) return count(dead);
+  return [dead > 0 && `${count(dead)} here, `, count(target && queueDepth(target)), " in ", queueLink(name)];
+}
 
 const queueList = new Source(async prefix => {
   const queues = [];
@@ -18,6 +38,7 @@ const queueList = new Source(async prefix => {
     after = answer.next;
   }
   extendTimelines(queues, queueList.data?.queues, chartedFigures);
+  attachTargets(queues, queues);
   return { queues, isPartial: after !== null || prefix !== "" };
 });
 
@@ -54,19 +75,23 @@ const queueBadges = queue => [
 function queueCharts(queues) {
   const series = (figures, kind) => Object.entries(figures).map(([label, figure]) =>
     ({ label, points: sumPoints(queues.map(queue => queue.timeline[kind](figure))) }));
-  return [chart("Depth", series(DEPTHS, "values")), chart("Messages per second", series(FLOWS, "rates"))];
+  return [
+    chart("Depth", series({ ...LIVE_DEPTHS, "Dead, not moved": "dead" }, "values")),
+    chart("Messages per second", series(FLOWS, "rates")),
+  ];
 }
 
 const depthTiles = queues => [
-  ...Object.entries(DEPTHS).map(([label, figure]) => [label, count(sum(queues, queue => queue[figure]))]),
+  ...Object.entries(LIVE_DEPTHS).map(([label, figure]) => [label, count(sum(queues, queue => queue[figure]))]),
+  ["Dead letters", count(deadLetters(queues)) + (queues.some(lacksTarget) ? "+" : "")],
   ["Oldest ready", duration(Math.max(...queues.map(oldestAge).filter(Number.isFinite)))],
 ];
 
 const queueTable = new Table("Queues", { key: queue => queue.name, empty: "There is no such queue." }, [
-  textColumn("Name", queue => queue.name,
-    queue => [link("queue", { name: queue.name }, queue.name), queueBadges(queue)]),
+  textColumn("Name", queue => queue.name, queue => [queueLink(queue.name), queueBadges(queue)]),
   { label: "Trend", show: queue => sparkline(queue.timeline.values("ready")) },
-  ...Object.entries(DEPTHS).map(([label, figure]) => numberColumn(label, queue => queue[figure])),
+  ...Object.entries(LIVE_DEPTHS).map(([label, figure]) => numberColumn(label, queue => queue[figure])),
+  { ...numberColumn("Dead letters", queue => deadLetters([queue])), show: deadLetterCell },
   numberColumn("Oldest", oldestAge, duration),
   numberColumn("Published/s", queue => queue.timeline.rate("published_total"), compact),
   numberColumn("Acked/s", queue => queue.timeline.rate("acked_total"), compact),
@@ -75,8 +100,7 @@ const queueTable = new Table("Queues", { key: queue => queue.name, empty: "There
 ]);
 
 function queueSummary({ queues, isPartial }) {
-  const filter = parameter("filter");
-  const shown = queues.filter(queue => queue.name.includes(filter));
+  const shown = filtered(queues, queue => [queue.name]);
   return [
     isPartial && notice("plain", "There are too many queues to load, so filter by the beginning of a name."),
     definitions("tiles", [["Queues", count(shown.length)], ...depthTiles(shown)]),

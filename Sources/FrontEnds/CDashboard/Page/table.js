@@ -7,6 +7,11 @@ const collator = new Intl.Collator("en", { numeric: true });
 const textColumn = (label, value, show = value) => ({ label, value, show, style: "wrap" });
 const numberColumn = (label, value, format = count) =>
   ({ label, value, show: row => format(value(row)), style: "numeric" });
+const bytesColumn = (label, read, show = row => userText(read(row))) =>
+  textColumn(label, row => byteText(read(row)), show);
+const nodeColumn = textColumn("Node", row => row.node);
+const principalColumn =
+  { ...textColumn("Principal", row => row.principal || "–"), isShown: rows => rows.some(row => row.principal) };
 const actionColumn = show => ({ label: "Actions", show, style: "numeric" });
 
 class Table {

@@ -13,6 +13,11 @@ const link = (view, query, text) => h("a", { href: `#${view}?${new URLSearchPara
 const scroller = (label, child) =>
   h("div", { class: "scroll", role: "region", "aria-label": label, tabindex: 0, "data-key": label }, child);
 
+const binaryBadge = base64 => base64 && [badge("plain", "binary"), " "];
+const userText = (value, most = SHOWN_CHARACTERS.row) => [binaryBadge(value.base64), excerpt(byteText(value), most)];
+const silenceNotice = (nodes, what) =>
+  nodes.length > 0 && notice("warn", `No answer came from ${nodes.join(", ")}, so ${what} may be missing.`);
+
 /** Each entry is a label, a value and optionally a tone. */
 const definitions = (classes, entries) => h("dl", { class: classes },
   entries.map(([label, value, tone]) => h("div", { class: tone }, h("dt", {}, label), h("dd", {}, value))));
@@ -26,7 +31,22 @@ function form(classes, submit, ...children) {
 }
 
 function filterField(placeholder) {
-  const oninput = event => setParameter("filter", event.target.value);
+  const oninput = event => setParameters({ filter: event.target.value });
   return h("label", { class: "row" }, "Filter",
     h("input", { type: "search", size: 30, placeholder, value: parameter("filter"), oninput, spellcheck: "false" }));
 }
+
+/** Keeps the rows of which one of the `texts` contains the filter. */
+function filtered(rows, texts) {
+  const filter = parameter("filter");
+  return rows.filter(row => !filter || flatten(texts(row)).some(text => byteText(text).includes(filter)));
+}
+
+/** Makes the view of a list that all nodes contribute to. */
+const clusterListView = (title, source, placeholder, summary) => ({
+  title,
+  service: "node",
+  sources: () => [[source]],
+  render: () =>
+    (may("read", "node") ? [filterField(placeholder), source.show(summary)] : lacksGrant("this list", "read node:*")),
+});
