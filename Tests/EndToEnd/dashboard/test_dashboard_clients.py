@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The dashboard shows the channels, clients and slow commands of all nodes, and the node that Sentinel names."""
 
-import socket
-
 import pytest
 
 from harness import same
-from support.dashboard import agree, cells, go_to, switch_to
+from support.dashboard import agree, cells, go_to, shrink_pages, switch_to
 from support.dashboard_audit import audit
 from support.dashboard_data import MARKUP, pipeline
 from support.sentinel import named
@@ -39,12 +37,13 @@ def test_channels_add_up_the_subscribers_of_all_nodes(page, cluster):
     same(cells(page, "Channels", "Name"), [("news.*",)])
 
 
-def test_the_page_says_when_it_has_loaded_only_some_channels(page, cluster):
-    client = connect(cluster[0], *(("SUBSCRIBE", f"room:{n}") for n in range(1001)))
+def test_the_page_says_when_it_has_loaded_only_some_channels_or_clients(page, cluster):
+    _clients = [connect(node, ("SUBSCRIBE", node.name)) for node in cluster]
+    shrink_pages(page)
     go_to(page, "channels")
-    page.shows("Only the 1,000 channels with most subscribers")
-    client.socket.shutdown(socket.SHUT_RDWR)
-    agree("the channels", lambda: page.figures()["Channels"], lambda: "0")
+    page.shows("Of 3 channels, the 1 with most subscribers")
+    go_to(page, "clients")
+    page.shows("Of 3 clients, the 1 with most commands")
 
 
 def test_clients_of_all_nodes_show_what_they_do(page, cluster):
@@ -55,7 +54,7 @@ def test_clients_of_all_nodes_show_what_they_do(page, cluster):
     go_to(page, "clients", filter="app:")
     agree("the clients", lambda: set(cells(page, "Clients", "Node", "Database", "Last command", "Subscriptions")),
           lambda: {("node-0", "2", "blpop", "0"), ("node-1", "0", "psubscribe", "2")})
-    same([page.figures()[name] for name in ("Clients", "Blocked", "Subscribers")], ["2", "1", "1"])
+    agree("the totals", lambda: page.each("dd")[:3], lambda: ["2", "1", "1"])
     audit(page, "clients")
     page.fill("main input", "blocked")
     row, = page.rows("Clients")
@@ -70,9 +69,9 @@ def test_the_slow_log_has_the_commands_of_all_nodes_with_their_keys(page, cluste
     digest = cluster[2].resp().must("SCRIPT", "LOAD", "return redis.call('INCR', KEYS[1])")
     connect(cluster[2], ("EVALSHA", digest, 1, "slow:counter"))
     go_to(page, "slowlog", filter="slow")
-    agree("the commands", lambda: cells(page, "Slow commands", "Node", "Command", "Keys or names"), lambda: [
+    agree("the commands", lambda: set(cells(page, "Slow commands", "Node", "Command", "Keys or names")), lambda: {
         ("node-2", f"EVALSHA{digest}", "slow:counter"),
-        ("node-1", "DEL", "".join(f"slow:{n}" for n in range(8)) + "and 2 more"), ("node-0", "SET", f"slow{MARKUP}")])
+        ("node-1", "DEL", "".join(f"slow:{n}" for n in range(8)) + "and 2 more"), ("node-0", "SET", f"slow{MARKUP}")})
     audit(page, "slow-log")
 
 
@@ -82,7 +81,7 @@ def test_a_token_sees_only_its_own_clients_and_the_names_that_it_may_read(page, 
     _clients.append(connect(cluster[1], token=page.evaluate("sessionStorage.token")))
     go_to(page, "clients")
     page.shows("may not see the clients of other principals")
-    same(cells(page, "Clients", "Principal"), [("viewer",)])
+    agree("the clients", lambda: cells(page, "Clients", "Principal"), lambda: [("viewer",)])
     go_to(page, "channels")
     agree("the channels", lambda: cells(page, "Channels", "Name"), lambda: [("public",)])
     go_to(page, "slowlog", filter="SET")

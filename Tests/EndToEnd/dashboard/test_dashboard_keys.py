@@ -4,7 +4,7 @@
 import pytest
 
 from harness import eventually, same
-from support.dashboard import agree, cells, go_to, open_view, switch_to
+from support.dashboard import agree, cells, go_to, open_view, shrink_pages, switch_to
 from support.dashboard_audit import audit
 from support.dashboard_data import MARKUP, pipeline
 from support.sqs import nodes
@@ -59,8 +59,7 @@ def test_a_search_stops_at_its_limits_and_goes_further_on_request(page):
     page.activate("Search further")
     eventually("the search ends", lambda: page.each('[data-key="Search further"]', "e.click()") == [])
     page.shows("found 2,400 keys at")
-    # Small pages make this database as long as one of 2.4 million keys.
-    page.evaluate("{ const real = fetch; fetch = (url, more) => real(url.replace('limit=1000', 'limit=1'), more) }")
+    shrink_pages(page)
     before = requests_for(page, "v1/keys?")
     find(page, "absent:*", 4)
     page.shows("found 0 keys so far")

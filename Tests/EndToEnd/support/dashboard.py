@@ -67,6 +67,11 @@ def go_to(page: Browser, view: str, **parameters: object) -> None:
     page.evaluate(f"location.hash = '{view}?{urlencode(parameters)}'")
 
 
+def shrink_pages(page: Browser) -> None:
+    """The page gets one entry where it asks for 1,000, so that a little data reaches its limits."""
+    page.evaluate("{ const real = fetch; fetch = (url, more) => real(url.replace('limit=1000', 'limit=1'), more) }")
+
+
 def listen(page: Browser) -> None:
     """Waits until the page collects events. It never learns of earlier ones."""
     open_view(page, "Events")

@@ -19,8 +19,7 @@ function channelSummary({ channels, total, silent_nodes: silent }) {
   const ofKind = kind => shown.filter(channel => channel.kind === kind);
   return [
     silenceNotice(silent, "subscribers"),
-    total > channels.length
-      && notice("plain", `Only the ${count(channels.length)} channels with most subscribers are loaded.`),
+    limitNotice(channels, total, "channel", "subscribers"),
     definitions("tiles", [
       ...Object.entries(CHANNEL_KINDS).map(([kind, label]) => [label, count(ofKind(kind).length)]),
       ["Subscriptions", count(sum(shown, channel => channel.subscribers))],

@@ -36,8 +36,7 @@ function clientSummary({ clients, total, silent_nodes: silent }) {
   return [
     silenceNotice(silent, "clients"),
     !may("admin", "node") && lacksGrant("the clients of other principals", "admin node:*"),
-    total > clients.length
-      && notice("plain", `Of ${plural(total, "client")}, the ${count(clients.length)} with most commands are loaded.`),
+    limitNotice(clients, total, "client", "commands"),
     definitions("tiles", [
       ["Clients", count(shown.length)], ["Blocked", flagged("b")], ["Subscribers", flagged("P")],
       ["Memory", bytes(sum(shown, client => client.memory_bytes))],

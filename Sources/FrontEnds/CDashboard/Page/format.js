@@ -15,6 +15,7 @@ const plural = (number, noun) => `${count(number)} ${noun}${number === 1 ? "" : 
 const sentence = text => text[0].toUpperCase() + text.slice(1).replace(/\.?$/, ".");
 const sum = (items, read) => items.reduce((total, item) => total + read(item), 0);
 const excerpt = (text, most) => (text.length > most ? `${text.slice(0, most).toWellFormed()}…` : text);
+const decodeBase64 = base64 => Uint8Array.from(atob(base64), byte => byte.charCodeAt(0));
 const hex = byte => byte.charCodeAt(0).toString(16).padStart(2, "0");
 
 const bytes = known(value => {

@@ -2,6 +2,7 @@
 // This view shows one key. Throughout the page, `{ key, db }` names a key, and `key` is a text or `{ base64 }`.
 
 const DATABASES = [...Array(16).keys()];
+const ENTRY_BYTES = 1000;
 /** These are the headings for the name and the value of an entry. */
 const ENTRY_LABELS = {
   string: [null, "Value"], hash: ["Field", "Value"], set: ["Member"], zset: ["Member", "Score"], list: ["Element"],
@@ -28,8 +29,7 @@ const cacheGrant = (db, pattern) => `read cache${db ? `/${db}` : ""}:${pattern}`
 const lacksKeyGrant = ({ key, db }) => lacksGrant("this key", cacheGrant(db, byteText(key)));
 
 function mayReadKey({ key, db }) {
-  const decode = base64 => new TextDecoder().decode(Uint8Array.from(atob(base64), byte => byte.charCodeAt(0)));
-  return key !== "" && may("read", "cache", key.base64 ? decode(key.base64) : key, db);
+  return key !== "" && may("read", "cache", key.base64 ? new TextDecoder().decode(decodeBase64(key.base64)) : key, db);
 }
 
 const keyFields = (label, input) => [
@@ -43,8 +43,15 @@ const keyInfo = new Source(async () => ({
   info: await get("v1/cache/_/info", chosenKey()).catch(error => (error.status === 404 ? null : Promise.reject(error))),
 }), Infinity);
 
+/** A long text arrives as bytes if the node has cut it within a character. */
+function mendCut(part) {
+  const data = decodeBase64(part.base64 ?? "");
+  const text = new TextDecoder().decode(data, { stream: true });
+  return data.length === ENTRY_BYTES && !text.includes("\ufffd") ? text : part;
+}
+
 function entryTable(type) {
-  const column = (label, part) => label && textColumn(label, null, entry => userText(entry[part], Infinity));
+  const column = (label, part) => label && textColumn(label, null, entry => userText(mendCut(entry[part]), Infinity));
   const [name, value] = ENTRY_LABELS[type];
   return new Table("Contents", { key: () => "entry", empty: "It has no members." },
     flatten([column(name, "name"), column(value, "value")]));
@@ -60,7 +67,7 @@ function keyDetails({ info }) {
     ]),
     card(members > first.length ? `First ${plural(first.length, "member")}` : "Contents",
       entryTable(type).render(first),
-      hint(`The key was read at ${clock(keyInfo.time)}. At most 1,000 bytes of each name and value are shown.`)),
+      hint(`The key was read at ${clock(keyInfo.time)}. Names and values are cut at ${count(ENTRY_BYTES)} bytes.`)),
   ];
 }
 

@@ -67,7 +67,7 @@ const hotClient = ({ id, node, address, name, principal, rate }) => h("li", {},
   `${compact(rate)}/s from `, name && [userText(name), " at "], address || "a hidden address",
   h("span", { class: "muted" }, " ", flatten([id === null ? "HTTP" : `id ${id}`, node, principal]).join(" · ")));
 
-const hotTable = new Table("Hot keys", { key: keyId, empty: "No key is being asked for.", pageSize: 10 }, [
+const hotTable = new Table("Hot keys", { key: keyId, empty: "No key is being asked for.", pageSize: 5 }, [
   keyColumn,
   databaseColumn,
   numberColumn("Requests/s", row => row.rate, compact),

@@ -17,6 +17,8 @@ const binaryBadge = base64 => base64 && [badge("plain", "binary"), " "];
 const userText = (value, most = SHOWN_CHARACTERS.row) => [binaryBadge(value.base64), excerpt(byteText(value), most)];
 const silenceNotice = (nodes, what) =>
   nodes.length > 0 && notice("warn", `No answer came from ${nodes.join(", ")}, so ${what} may be missing.`);
+const limitNotice = (loaded, total, noun, measure) => total > loaded.length
+  && notice("plain", `Of ${plural(total, noun)}, the ${count(loaded.length)} with most ${measure} are loaded.`);
 
 /** Each entry is a label, a value and optionally a tone. */
 const definitions = (classes, entries) => h("dl", { class: classes },
