@@ -3,7 +3,8 @@
 # This runs a cluster with TLS and tokens, and the tools around it:  ./init.sh && docker compose up --detach
 # Add `--scale node=5` for five nodes.
 #
-# Choose one of the profiles `nodes` and `components`, and any of `redis`, `monitoring` and `load`. See README.md.
+# Choose one of the profiles `nodes` and `components`, and any of `redis`, `backup`, `monitoring` and `load`.
+# See README.md.
 x-service: &service
   restart: unless-stopped
   read_only: true
@@ -201,10 +202,26 @@ services:
     healthcheck: { disable: true }
     # Its output can be a token or a whole backup.
     logging: { driver: none }
-    environment:
+    environment: &client
       SYNCLINE_ENDPOINTS: node-0:7700,node-1:7700,node-2:7700
       SYNCLINE_TLS_CA: /run/secrets/tls-ca
       SYNCLINE_AUTH_TOKEN_FILE: /run/secrets/admin-token
+    secrets: [tls-ca, admin-token]
+
+  backup:
+    <<: *service
+    profiles: [backup]
+    image: ${SYNCLINE_IMAGE:-syncline:latest}
+    entrypoint: [sh]
+    command: [/etc/syncline/backup.sh, /var/lib/syncline]
+    extends: {file: "memory/${SYNCLINE_CONTAINER_MEMORY:-unset/any}/../limit.yml", service: limit}
+    healthcheck: { disable: true }
+    environment:
+      <<: *client
+      BACKUP_HOURS: ${BACKUP_HOURS:-24}
+      BACKUP_KEEP: ${BACKUP_KEEP:-7}
+      BACKUP_UPLOAD: ${BACKUP_UPLOAD:-}
+    volumes: ["./stack/backup.sh:/etc/syncline/backup.sh:ro", "backups:/var/lib/syncline"]
     secrets: [tls-ca, admin-token]
 
   tokens:
@@ -327,6 +344,7 @@ volumes:
   # The folders of the nodes that `--scale` adds, and the files that announce them to Prometheus and Locust.
   scaled:
   targets:
+  backups:
   redis:
   prometheus:
   grafana:

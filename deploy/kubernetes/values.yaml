@@ -80,6 +80,21 @@ serviceMonitor:
   # The Secret with a token that has the grant `read node:*` as `token`.
   tokenSecret: ""
 
+# A CronJob that writes dated backups onto a disk of yours. README.md says how to make it.
+backup:
+  # The PersistentVolumeClaim of that disk. Without one there is no CronJob.
+  claim: ""
+  schedule: "0 3 * * *"
+  keep: 7
+  # A shell command that copies the file {} elsewhere, such as `rclone copy {} s3:my-bucket/syncline`.
+  upload: ""
+  # An image that has that tool beside the program, and a Secret whose keys become its variables.
+  image: ""
+  envSecret: ""
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+    limits: { memory: 512Mi }
+
 # The spread of the nodes. With `required`, no two share a machine. `preferred` also starts with too few machines.
 antiAffinity: preferred
 # The label of a pod that its node takes as its `zone`, such as topology.kubernetes.io/zone. See README.md.

@@ -240,3 +240,20 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} cannot open some sealed values."
+
+  - name: syncline-backups
+    rules:
+      # Each node tells the last backup that it has heard of, and a new or restored one tells 0.
+      - alert: SynclineBackupOld
+        expr: time() - (max by (job) (syncline_last_backup_timestamp_seconds) > 0) > 26 * 3600
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last backup is more than a day old."
+
+      - alert: SynclineNoBackup
+        expr: max by (job) (syncline_last_backup_timestamp_seconds) == 0
+        for: 26h
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster has never been backed up."

@@ -19,6 +19,7 @@ version=$("$program" version | sed -n 's/^syncline //p')
 [ -n "$version" ] || fail "$program is not Syncline."
 [[ $(objdump -p "$program" | grep NEEDED) != *libswift* ]] || fail "$program needs Swift's shared libraries."
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
+units=(deploy/systemd/*.{service,timer})
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 
@@ -37,16 +38,18 @@ shared_files() {
     "$program" completion fish | put "$1/share/fish/vendor_completions.d/syncline.fish"
     put "$1/lib/sysusers.d/syncline.conf" <deploy/systemd/sysusers.conf
     put "$doc/examples/node.conf" <deploy/systemd/node.conf
+    put "$doc/examples/backup.env" <deploy/systemd/backup.env
     install -m 0644 docs/*.md docs/*.png "$doc"
     deploy/package/licences.sh >"$doc/copyright"
 }
 
 tarball() {
-    local name
+    local name unit
     name=syncline-$version-linux-$(uname -m)
     cp -a "$stage/shared" "$stage/$name"
-    sed 's|=/usr/bin/|=/usr/local/bin/|' deploy/systemd/syncline.service \
-        | put "$stage/$name/lib/systemd/system/syncline.service"
+    for unit in "${units[@]}"; do
+        sed 's|=/usr/bin/|=/usr/local/bin/|' "$unit" | put "$stage/$name/lib/systemd/system/${unit##*/}"
+    done
     tar -C "$stage" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -c "$name" \
         | gzip -n | put "$stage/out/$name.tar.gz"
 }
@@ -79,9 +82,9 @@ deb() {
     mv "$stage/shared" "$root/usr"
     mv "$root"/usr/share/zsh/{site-functions,vendor-completions}
     debian_documents "$root/usr/share/doc/syncline" "$release" "$maintainer"
-    put "$root/usr/lib/systemd/system/syncline.service" <deploy/systemd/syncline.service
-    put "$root/etc/syncline/node.conf" <deploy/systemd/node.conf
-    echo /etc/syncline/node.conf >"$root/DEBIAN/conffiles"
+    install -D -m 0644 -t "$root/usr/lib/systemd/system" "${units[@]}"
+    install -D -m 0644 -t "$root/etc/syncline" deploy/systemd/{backup.env,node.conf}
+    printf '%s\n' /etc/syncline/{backup.env,node.conf} >"$root/DEBIAN/conffiles"
     (cd "$root" && find usr -type f | sort | xargs md5sum >DEBIAN/md5sums)
     # dpkg-shlibdeps works only in a source package, for which an empty file is enough.
     touch "$stage/debian/control"
@@ -98,7 +101,8 @@ Section: database
 Priority: optional
 Description: replicated server for locks, work queues and a coherent cache
  Syncline speaks the Redis protocol and HTTP, and replicates with Raft.
- This package has the server, its command-line client and a systemd service.
+ This package has the server, its command-line client, a systemd service and
+ a timer for backups.
 END
     dpkg-deb --root-owner-group -Zgzip -z6 --build "$root" "$stage/out" >/dev/null
 }

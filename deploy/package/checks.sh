@@ -57,6 +57,12 @@ same "$(grep -cP '^(CapBnd:\t0+|NoNewPrivs:\t1)$' "/proc/$process/status")" 2
 not nsenter --mount --target "$process" test -w /etc/syncline
 same "$(journalctl -u syncline -o cat | grep -E '"level":"(warning|error)"' || true)" ""
 
+step "the timer's service takes a backup"
+same "$(systemd-analyze verify syncline-backup.timer syncline-backup.service 2>&1)" ""
+example timer
+syncline backup --verify /var/lib/syncline-backups/syncline-*.backup >/dev/null
+[[ $(syncline doctor) = *"The last backup is"* ]]
+
 step "an upgrade keeps the settings, the data and the running node"
 echo "max.clients = 500" >>/etc/syncline/node.conf
 dpkg --install /srv/2/*.deb | grep "systemctl restart"
@@ -93,6 +99,8 @@ export SYNCLINE_ENDPOINTS=127.0.0.1:7700
 
 step "a backup is restored"
 eventually syncline backup nightly.backup
+echo SYNCLINE_AUTH_TOKEN_FILE=/etc/syncline/admin.token >>/etc/syncline/backup.env
+systemctl start syncline-backup
 systemctl stop peer-1 peer-2
 systemctl restart syncline
 shows StatusText "is not ready"

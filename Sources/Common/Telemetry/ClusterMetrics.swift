@@ -26,6 +26,10 @@ package struct ClusterMetrics: Sendable {
         label: "result",
         values: ["completed", "cancelled"]
     )
+    package let lastBackup = Gauge(
+        "last_backup_timestamp_seconds",
+        "The Unix time of the newest finished backup of which this node was told, or 0."
+    )
     package let moveBytes =
         Counter("cluster_move_bytes_total", "The bytes of snapshots that this node sent to replicas that it filled.")
     package let moveTime = Histogram("cluster_move_seconds", "The duration of a move, until its shard settled.", .waits)

@@ -6,6 +6,8 @@ package enum BackupStep: Sendable, Equatable {
     case open, hold, release, salvage
     case read(ShardID, part: UInt64)
     case close
+    /// The backup of this Unix time is safely stored. That may be known only long after it was closed.
+    case record(time: UInt64)
 }
 
 /// A node's answer to each step of a backup.

@@ -16,6 +16,7 @@ VALUES = {
     "settings": {"shards": 2, "wal-segment-bytes": "1MiB", "cache-sealed": "card:", "log-level": "warning"},
     "cacheKeysSecret": "own-keys",
     "minReadySeconds": 5,
+    "backup": {"claim": "saved", "keep": 1, "upload": "cp {} /backups/uploaded"},
     "serviceMonitor": {"enabled": True, "tokenSecret": "metrics"},
 }
 
@@ -180,3 +181,12 @@ def test_a_second_node_joins_an_unprotected_one_that_is_listed_as_under_earlier_
     same(release.run("redis-cli", "-h", pods[0].address, "-p", 7700, "SET", "k", "v").stdout, "OK\n")
     install(release, PLAIN | {"listedNodes": 1, "nodes": 2})
     same(release.run("redis-cli", "-h", pods[1].address, "-p", 7700, "GET", "k").stdout, "v\n")
+
+
+def test_the_cron_job_keeps_the_newest_backup_of_a_protected_cluster(release, pods):
+    job = release.objects["CronJob", "syncline-backup"]["spec"]["jobTemplate"]["spec"]
+    pod = Pod(release, "backup", job["template"])
+    for _ in range(2):
+        assert "holds 1 key" in pod.exec(*pod.container["command"])
+    same(len(list((release.folder / "backups-backup").glob("*.backup"))), 1)
+    pod.exec("syncline", "backup", "--verify", "/backups/uploaded")

@@ -138,6 +138,15 @@ def test_scaling_restarts_no_node_and_gives_the_new_ones_seeds(listed):
          [(True, False)] * listed + [(False, True)] * (5 - listed))
 
 
+def test_backups_are_taken_only_with_a_disk_and_by_a_pod_that_is_no_node(usual, closed):
+    assert ("CronJob", "syncline-backup") not in usual
+    pod = closed["CronJob", "syncline-backup"]["spec"]["jobTemplate"]["spec"]["template"]
+    same([port for port in (7701, 7702) if admits(closed, pod["metadata"]["labels"], port)], [7701])
+    (container,) = pod["spec"]["containers"]
+    same((container["image"], container["command"][-1]), ("tools", "--upload=rclone copy {} s3:$$(date +%F)"))
+    assert render({"backup": {"claim": "saved"}, "maintenance": True})["CronJob", "syncline-backup"]["spec"]["suspend"]
+
+
 def test_no_secret_is_made_beside_those_of_the_operator(closed):
     assert not any(kind == "Secret" for kind, _ in closed)
 
@@ -146,6 +155,8 @@ def test_no_secret_is_made_beside_those_of_the_operator(closed):
     ({"image": {}}, "Set image.repository"),
     ({"replicaCount": 5}, "replicaCount"),
     ({"nodes": 0}, "nodes"),
+    ({"backup": {"keep": 0}}, "keep"),
+    ({"backup": {"upload": "rclone copy"}}, "upload"),
     ({"tls": {"enabled": False}}, "needs settings.insecure"),
     ({"settings": {"http.port": 80}}, "manages settings.http.port"),
     ({"settings": {"accept-data-loss": True}}, "manages settings.accept-data-loss"),

@@ -2,6 +2,7 @@
 """The tests of backup and restore share these commands."""
 
 import json
+import re
 import time
 
 from harness import HOST, run
@@ -20,6 +21,18 @@ def backup(node, path, *flags, status=0, env={}):
     words, usual = backup_command(node, path, *flags)
     done = run(*words, env=usual | env, status=status)
     return done.stderr if status else json.loads(done.stdout)
+
+
+def last_backup(node):
+    """The Unix time that the node reports."""
+    return int(re.search(r"^syncline_last_backup_timestamp_seconds (\d+)$", node.http("GET", "/metrics").text, re.M)[1])
+
+
+def brought_back(node, *words, status=0, env={}):
+    """Runs `syncline cache restore` or `syncline queue restore`, and returns its report or else its error."""
+    done = run(node.binary, words[0], "restore", *words[1:], "--endpoint", node.endpoint, "--output", "json",
+               env={"SYNCLINE_HTTP": f"{HOST}:{node.http_port}"} | env, status=status, timeout=120)
+    return json.loads(done.stdout) if done.stdout else done.stderr
 
 
 def next_time():

@@ -20,6 +20,7 @@ EVERYTHING = {
     "nodeSelector": {"disk": "ssd"}, "tolerations": [{"key": "data", "operator": "Exists"}],
     "podLabels": {"team": "shop"}, "podAnnotations": {"a": "b"}, "networkPolicy": {"clients": []},
     "extraVolumes": [{"name": "more", "secret": {"secretName": "own-tls"}}],
+    "backup": {"claim": "saved", "upload": "rclone copy {} s3:$(date +%F)", "image": "tools", "envSecret": "s3"},
     "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}],
 }
 

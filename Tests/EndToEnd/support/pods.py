@@ -60,11 +60,12 @@ class Pod:
         folder = self.release.folder / f"{name}-{self.name}"
         folder.mkdir(exist_ok=True)
         os.chown(folder, 0, self.spec["securityContext"]["fsGroup"])
-        if any(claim["metadata"]["name"] == name for claim in self.release.set["volumeClaimTemplates"]):
+        volume = next((each for each in self.spec["volumes"] if each["name"] == name), None)
+        is_own = any(claim["metadata"]["name"] == name for claim in self.release.set["volumeClaimTemplates"])
+        if is_own or "persistentVolumeClaim" in volume:
             folder.chmod(0o2775)
             return folder
         folder.chmod(0o2755)
-        (volume,) = (each for each in self.spec["volumes"] if each["name"] == name)
         if source := volume.get("secret"):
             files = self.release.secret(source["secretName"])
         else:

@@ -9,6 +9,7 @@ enum BackupOperations {
     private static let part = Field("part", .number()).means(
         "The number of the part, counting from 0. A shard's parts are read once each."
     )
+    private static let time = Field("time", .number()).means("The Unix time in seconds that the backup shows.")
 
     private static let copy = ReplyFormat<BackupProgress.Copy>.record([
         Member("shard", { $0.shard }), Member("term", { $0.term }), Member("index", { $0.index }),
@@ -48,6 +49,9 @@ enum BackupOperations {
                 return .bytes(200, try await call.node.backup(given[id], step).record)
             },
         step(.close, .delete, "", "Closes a backup and frees its copies."),
+        NodeDefinition("recordBackup", "Notes that a backup is safely stored, for the metric of the last one.")
+            .route(.post, "/v1/backups/{id}/record").takes([id, time]).permissions(BackupStep.permissions)
+            .serves(progress) { try await $1.node.backup($0[id], .record(time: $0[time])) },
     ]
 
     private static func step(_ step: BackupStep, _ method: HTTPMethod, _ path: String, _ text: String) -> NodeDefinition

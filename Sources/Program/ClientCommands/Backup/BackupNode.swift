@@ -41,6 +41,10 @@ struct BackupNode: Sendable {
         try await send(method, step, body: method == "DELETE" ? nil : "{}", limit).decoded(Progress.self)
     }
 
+    func record(time: UInt64) async throws {
+        _ = try await send("POST", "/record", body: JSONText.encode(["time": time]), .seconds(5))
+    }
+
     func read(shard: Int, part: Int) async throws -> BackupRecord {
         let answer = try await send(
             "POST",

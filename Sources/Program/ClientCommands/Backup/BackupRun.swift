@@ -31,8 +31,27 @@ struct BackupRun {
         var (addresses, restarts) = (addresses, 0)
         while true {
             let run = try await BackupRun(addresses, withoutQuorum: withoutQuorum, mayRestart: restarts < maxRestarts)
+            for member in run.absent {
+                let cause = run.causes[member.name].map { " (\($0.message))" } ?? ""
+                Console.error("\(member.name) does not answer, so the backup goes on without it\(cause)")
+            }
             do { return try await run.write(to: writer) } catch is MembersChanged { restarts += 1 }
             addresses += run.nodes.map(\.address).filter { !addresses.contains($0) }
+        }
+    }
+
+    /// Tells every node that answers that the backup is safely stored. Monitoring takes the newest time of all nodes,
+    /// so one is enough.
+    static func record(_ header: BackupHeader, at addresses: [Endpoint]) async throws {
+        let run = try await BackupRun(addresses, withoutQuorum: false, mayRestart: false)
+        guard run.cluster.clusterID == header.clusterText else {
+            throw BackupError("the backup was taken from another cluster", "check the file and the address in --http")
+        }
+        let results = await run.nodes.concurrently { try await $0.record(time: header.time) }
+        guard !results.contains(where: { (try? $0.get()) != nil }) else { return }
+        do { try results.first?.get() } catch var error as HTTPError {
+            if !error.isDenial { error.remedy = "upgrade nodes before 0.14.0, or see the node's log" }
+            throw error
         }
     }
 
@@ -46,10 +65,6 @@ struct BackupRun {
         await meet { addresses.member(at: $0.httpAddress) }
         // One of them may be a balancer.
         for (address, _) in answering { await meet { $0.isConnected ? address : nil } }
-        for member in absent {
-            let cause = causes[member.name].map { " (\($0.message))" } ?? ""
-            Console.error("\(member.name) does not answer, so the backup goes on without it\(cause)")
-        }
     }
 
     private var absent: [ClusterView.Member] { cluster.nodes.filter { !nodes.map(\.name).contains($0.name) } }

@@ -8,14 +8,17 @@ struct DoctorCommand: AsyncParsableCommand {
         abstract: "Check a cluster for problems, and say what to do about each.",
         discussion: """
             The command makes real requests to every shard, and checks nodes, ports, links, quorums, members, zones, \
-            services, clocks, disks, certificates and versions. It changes no data and needs no quorum, and its token \
-            needs the grant 'read node:*'. The exit status is 0 if no check fails, 1 if one does, 77 if the token is \
-            refused, and 123 if no node answers.
+            services, clocks, disks, certificates, backups and versions. It changes no data and needs no quorum, and \
+            its token needs the grant 'read node:*'. The exit status is 0 if no check fails, 1 if one does, 77 if the \
+            token is refused, and 123 if no node answers.
             """
     )
 
     @Flag(help: "Whether to exit with status 1 after a warning too.")
     var strict = false
+
+    @Option(help: .time("The age of the last backup above which the command warns."))
+    var maxBackupAge = TimeSpan(.seconds(26 * 3_600))
 
     @OptionGroup var options: SurveyOptions
 
@@ -37,6 +40,7 @@ struct DoctorCommand: AsyncParsableCommand {
         if survey.outage == nil {
             findings += await network.ports() + network.links() + network.services()
             findings += ShardQuorum.findings(shards, survey) + MachineChecks(survey: survey, earlier: earlier).all
+            findings.append(BackupCheck.finding(survey, maxAge: maxBackupAge))
             if let newest = survey.newest {
                 findings += MemberChecks.findings(newest.status) + ZoneChecks.findings(newest.status, shards: shards)
                 findings += KeyChecks.findings(newest, survey, earlier: earlier)

@@ -5,7 +5,7 @@ import SynclineCommandSupport
 struct Finding: Encodable, Sendable {
     enum Check: String, Encodable, CaseIterable {
         case nodes, ports, links, quorum, requests, members, zones, keys, services, clocks, sync, space, memory
-        case store, limits, threads, damage, certificates, sealing, versions
+        case store, limits, threads, damage, certificates, sealing, backups, versions
     }
 
     enum Status: String, Encodable {

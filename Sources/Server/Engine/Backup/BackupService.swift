@@ -8,6 +8,7 @@ import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
 import SynclineStorage
+import SynclineTelemetry
 import SynclineWire
 
 /// Carries out this node's part of backups. `Replica+Backup.swift` explains why their shards agree on one moment.
@@ -28,17 +29,22 @@ actor BackupService {
     }
 
     private let context: NodeContext
-    private let identity: NodeIdentity
+    private let directory: DataDirectory
     private let queue = DispatchQueue(label: "backup")
     private var backups: [String: Backup] = [:]
 
-    init(_ context: NodeContext, _ identity: NodeIdentity) { (self.context, self.identity) = (context, identity) }
+    init(_ context: NodeContext, _ directory: DataDirectory) {
+        self.context = context
+        self.directory = directory
+        context.metrics.cluster.lastBackup.set(Int(clamping: directory.lastBackup))
+    }
 
     func run(_ id: String, _ step: BackupStep) async throws(BackupRefusal) -> BackupProgress {
         var progress = BackupProgress()
         let isNew = step == .open && backups[id] == nil
         if isNew { try open(id) }
-        guard let backup = backups[id] else {
+        let isRecord = if case .record = step { true } else { false }
+        guard let backup = isRecord ? Backup() : backups[id] else {
             throw .notFound(
                 "the backup is not open at this node; it ends after 30 s without use or if memory runs short"
             )
@@ -63,11 +69,13 @@ actor BackupService {
             }
         case .read(let shard, let part): progress.record = try await read(backup, shard, part)
         case .close: backups[id] = nil
+        case .record(let time): try record(time: time)
         }
         if step == .release || step == .salvage, backup.readable.contains(where: { $0.copy.state.cache.hasDatabases }) {
             backup.hasDatabases = true
         }
         progress.copies = backup.readable.map { ($0.shard, $0.copy.term.rawValue, $0.copy.index.rawValue) }
+        let identity = directory.identity
         progress.usesRedis = identity.configuration.quotas.contains(ClusterConfiguration.redisBackingStore)
         progress.hasDatabases = backup.hasDatabases
         progress.level = context.map.level
@@ -92,6 +100,18 @@ actor BackupService {
                 if ranShort || context.clock.now() > backup.expiry { backups[id] = nil }
                 try? await Task.sleep(for: .milliseconds(200))
             }
+        }
+    }
+
+    /// A time in the future counts as now, or a wrong clock would hide that later backups fail.
+    private func record(time: UInt64) throws(BackupRefusal) {
+        let gauge = context.metrics.cluster.lastBackup
+        let newest = min(max(time, UInt64(gauge.value)), context.clock.unixMilliseconds / 1_000)
+        gauge.set(Int(newest))
+        do {
+            try directory.store(lastBackup: newest)
+        } catch {
+            throw .failed("the time of the backup cannot be stored, so a restart will forget it: \(error)")
         }
     }
 

@@ -27,7 +27,7 @@ package final class NodeAdministrator: NodeAdministration {
         startedAt = context.clock.now()
         self.directory = directory
         self.addresses = addresses
-        backups = BackupService(context, directory.identity)
+        backups = BackupService(context, directory)
         context.loops[0].post(.perform { $0.upkeep?.questions.administrator = self })
     }
 

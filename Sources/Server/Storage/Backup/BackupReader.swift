@@ -12,11 +12,22 @@ package struct BackupReader: Sendable {
     private var checksum: UInt32 = 0
     /// Only the record after a state shows that the state has ended.
     private var ahead: BackupRecord?
+    /// The last id and the number of the bodies that the present shard has had so far.
+    private var passed: (last: UInt64, count: UInt64) = (0, 0)
 
     /// The path `-` means standard input.
     package init(path: String) throws(FileFailure) {
         name = path == "-" ? "the input" : path
         file = path == "-" ? nil : SharedFile(try File(path, O_RDONLY, calls: .system))
+    }
+
+    /// Reads all of a backup, and throws unless it is whole.
+    package static func verify(path: String) throws -> (header: BackupHeader, totals: BackupTotals) {
+        var reader = try BackupReader(path: path)
+        let header = try reader.header()
+        for _ in 0..<header.shardCount { try reader.skipShard() }
+        try reader.finish()
+        return (header, reader.totals)
     }
 
     package mutating func header() throws -> BackupHeader {
@@ -33,31 +44,45 @@ package struct BackupReader: Sendable {
 
     package mutating func state() throws -> [UInt8] {
         var state: [UInt8] = []
-        while true {
-            ahead = try next()
-            guard case .state(let bytes) = ahead else { return state }
-            state += bytes
-        }
+        while let piece = try nextPieceOfState() { state += piece }
+        return state
+    }
+
+    /// Returns the number of bytes that were left of the state.
+    package mutating func skipState() throws -> Int {
+        var count = 0
+        while let piece = try nextPieceOfState() { count += piece.count }
+        return count
+    }
+
+    /// Returns nil at the end of the state.
+    package mutating func nextPieceOfState() throws -> [UInt8]? {
+        ahead = try next()
+        return if case .state(let bytes) = ahead { bytes } else { nil }
     }
 
     package mutating func forEachBody(_ take: (BackupRecord.Body) throws -> Void) throws {
-        var (last, count): (UInt64, UInt64) = (0, 0)
-        while true {
-            switch try ahead.take() ?? next() {
-            case .bodies(let bodies):
-                for body in bodies {
-                    guard body.id > last else { throw damage("its messages are out of order") }
-                    (last, count) = (body.id, count + 1)
-                    try take(body)
-                }
-            case .end(_, count): return
-            case .header, .state, .end: throw damage("a shard is incomplete")
+        while let bodies = try nextBodies() { try bodies.forEach(take) }
+    }
+
+    /// Returns nil at the end of the shard.
+    package mutating func nextBodies() throws -> [BackupRecord.Body]? {
+        switch try ahead.take() ?? next() {
+        case .bodies(let bodies):
+            for body in bodies {
+                guard body.id > passed.last else { throw damage("its messages are out of order") }
+                passed = (body.id, passed.count + 1)
             }
+            return bodies
+        case .end(_, passed.count):
+            passed = (0, 0)
+            return nil
+        case .header, .state, .end: throw damage("a shard is incomplete")
         }
     }
 
     package mutating func skipShard() throws {
-        _ = try state()
+        _ = try skipState()
         try forEachBody { _ in }
     }
 
