@@ -27,6 +27,27 @@ def fill_collections(client, suffix, count):
     pipeline(client, [("XADD", f"x{suffix}", "1-*", "name", name) for name in names])
 
 
+def fill_groups(client, key):
+    """Stores a stream with two groups, an idle consumer, pending entries, and a last id whose entry is gone."""
+    pipeline(client, [("XADD", key, f"1-{number}", "n", number) for number in range(1, 7)])
+    for line in ["XGROUP CREATE @ early 0", "XGROUP CREATE @ late $", "XGROUP CREATECONSUMER @ late idle",
+                 "XREADGROUP GROUP early ada COUNT 4 STREAMS @ >", "XACK @ early 1-1", "XDEL @ 1-6",
+                 "XCLAIM @ early bob 0 1-3 RETRYCOUNT 7"]:
+        client.must(*line.replace("@", key).split())
+
+
+def groups(client, key):
+    """Returns what a stream has beside its entries, without the idle times."""
+    def group(found):
+        pending = client.must("XPENDING", key, found["name"], "-", "+", 10_000)
+        consumers = [fields(each)["name"] for each in client.must("XINFO", "CONSUMERS", key, found["name"])]
+        return found["name"], found["last-delivered-id"], consumers, [row[:2] + row[3:] for row in pending]
+
+    stream = fields(client.must("XINFO", "STREAM", key))
+    return ([stream[name] for name in ("last-generated-id", "entries-added", "max-deleted-entry-id")],
+            [group(fields(each)) for each in client.must("XINFO", "GROUPS", key)])
+
+
 def contents(client, pattern="*"):
     """Returns each key's type, its value in a form that can be compared, and whether it expires."""
     def content(key):

@@ -41,8 +41,8 @@ def report(node, *words, **options):
     return json.loads(run(*command(node, *words), "--output", "json", **options).stdout)
 
 
-def disturbed(node, address, before, action):
-    """Imports through a relay, and returns the status and the output.
+def disturbed(node, address, before, action, command=("cache", "import")):
+    """Imports through a relay, or runs another such command, and returns the status and the output.
 
     `action(process, relay)` runs once, before the first request that contains `before` reaches the node.
     """
@@ -55,7 +55,7 @@ def disturbed(node, address, before, action):
 
     with contextlib.closing(Relay(node)) as relay:
         relay.requests = Trap()
-        process = spawn(node.binary, "cache", "import", address, "--endpoint", relay.endpoint,
+        process = spawn(node.binary, *command, address, "--endpoint", relay.endpoint,
                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         printed = process.communicate(timeout=DEADLINE)[0]
     assert not actions, printed

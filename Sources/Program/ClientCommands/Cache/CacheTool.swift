@@ -11,7 +11,7 @@ struct CacheTool: AsyncParsableCommand {
             CacheGet.self, CacheSet.self, CacheDelete.self, CacheIncrement.self, CacheCommitCommand.self,
             CacheScan.self, CacheTop.self, CacheLineCommand.self, CacheStatistics.self, CacheFlush.self,
             CacheReseal.self,
-            CacheImport.self,
+            CacheImport.self, CacheExport.self,
         ]
     )
 }

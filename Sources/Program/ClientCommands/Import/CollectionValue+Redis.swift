@@ -65,7 +65,7 @@ extension CollectionValue {
         }
     }
 
-    private func answer(to action: CollectionOperation.Action) -> CollectionAnswer {
+    func answer(to action: CollectionOperation.Action) -> CollectionAnswer {
         var limits = CollectionLimits()
         limits.readBytes = .max
         return CollectionOperation(type, action).evaluate(on: self, limits: limits).answer

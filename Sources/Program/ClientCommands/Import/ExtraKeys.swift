@@ -22,8 +22,10 @@ struct ExtraKeys {
             }
         }
         guard let example else { return (0, []) }
-        let finding = "Syncline has \(counted(count, "key")) that the Redis lacks, such as \(example.quoted)"
-        return (count, ["\(finding); an import with --remove-extra removes such keys"])
+        let finding = "\(target.name) has \(counted(count, "key")) that \(source.name) lacks, such as \(example.quoted)"
+        return (
+            count, ["\(finding); an \(source.isExported ? "export" : "import") with --remove-extra removes such keys"]
+        )
     }
 
     /// Returns their number.
@@ -48,6 +50,7 @@ struct ExtraKeys {
     private func ask(_ commands: [String], in database: CacheDatabase, collect: (CacheKey, [RESPValue]) -> Void)
         async throws
     {
+        guard target.mayHaveKeys(in: database.number) else { return }
         let links = target.links(database: database.number)
         // A token may lack a database, and so does a cluster that has not been upgraded.
         let trial = try await links.withLink { try await $0.pipeline.send([RedisWords("SCAN 0")]) }

@@ -13,17 +13,21 @@ struct FeatureSurvey {
         """.split(separator: " ")
     )
 
+    private let source: String
     private let target: ImportTarget
     private(set) var problems: Set<String> = []
     private(set) var warnings: Set<String> = []
     private(set) var unchecked: Set = ["the options of commands, and the Lua of scripts"]
 
     init(of source: ImportSource, for target: ImportTarget) async throws {
+        self.source = source.name
         self.target = target
         for server in source.servers {
             judge(server.info)
             try await server.links().withLink { link in
                 try await surveyCommands(over: link)
+                // A cluster always has events, and tokens in place of users.
+                if source.isExported { return }
                 try await surveyEvents(over: link)
                 try await surveyUsers(over: link)
             }
@@ -41,6 +45,12 @@ struct FeatureSurvey {
         return found.sorted().map { "the Redis has \($0), which are not copied" }
     }
 
+    /// Describes what an export does not take as it is.
+    static func leftInCluster(_ source: ImportSource) -> [String] {
+        guard source.isExported else { return [] }
+        return ["queues, locks and tokens are not exported, and encrypted values arrive decrypted"]
+    }
+
     private mutating func judge(_ info: RedisInfo) {
         if info.number("pubsubshard_channels") > 0, !target.has(command: "ssubscribe") {
             problems.insert("the Redis has subscribers of sharded channels, which Syncline lacks")
@@ -49,18 +59,25 @@ struct FeatureSurvey {
             warnings.insert("the Redis is a cluster, but its clients must connect to Syncline as to a single server")
         }
         if let own = info["maxmemory_policy"], let other = target.info["maxmemory_policy"], own != other {
-            warnings.insert("the Redis' maxmemory-policy is \(own), but Syncline's cache-store-policy is \(other)")
+            let (redis, cluster) = target.info.isSyncline ? (own, other) : (other, own)
+            warnings.insert("the Redis' maxmemory-policy is \(redis), but Syncline's cache-store-policy is \(cluster)")
         }
         if !info.isMaster { unchecked.insert("the reads and subscriptions that the replica's master has served") }
-        if info.number("connected_slaves") > 0 { unchecked.insert("the commands that replicas have served") }
+        if info.number("connected_slaves") > 0 {
+            unchecked.insert("the commands that \(info.isSyncline ? "other nodes" : "replicas") have served")
+        }
     }
 
     private mutating func surveyCommands(over link: ImportLink) async throws {
+        guard target.tellsCommands else {
+            unchecked.insert("the commands in use, because \(target.name) does not list its own")
+            return
+        }
         let used = try await unlessRefused { try await link.info("commandstats").commands } ?? []
         unchecked.insert(
             used.isEmpty
-                ? "the commands in use, because the Redis does not answer INFO commandstats"
-                : "the commands from before the Redis' last start or CONFIG RESETSTAT"
+                ? "the commands in use, because \(source) does not answer INFO commandstats"
+                : "the commands from before the last start or CONFIG RESETSTAT of \(source)"
         )
         // Redis 6 counts the import's own XINFO STREAM without its subcommand.
         for command in used.map({ $0.lowercased() }) where !target.has(command: command) && command != "xinfo" {
@@ -69,7 +86,7 @@ struct FeatureSurvey {
                 continue
             }
             problems.insert(
-                "the Redis has been sent \(words.joined(separator: " ").uppercased()), which Syncline lacks"
+                "\(source) has been sent \(words.joined(separator: " ").uppercased()), which \(target.name) lacks"
             )
         }
     }

@@ -18,13 +18,14 @@ struct ImportCheck {
             if summary.isHyperLogLog { counter = key }
         }
         report.judgeDatabases(of: source)
-        if let counter, !target.has(command: "pfcount") {
+        if let counter, !source.isExported, !target.has(command: "pfcount") {
             report.problems.append("the Redis has HyperLogLogs, such as \(counter.quoted), which Syncline cannot count")
         }
         let survey = try await FeatureSurvey(of: source, for: target)
         report.problems += try await survey.problems.sorted() + FeatureSurvey.leftBehind(in: source)
         report.warnings += survey.warnings.sorted()
         report.unchecked += survey.unchecked.sorted()
+        report.warnings += FeatureSurvey.leftInCluster(source)
         try await judgeTarget(room: room, into: &report)
         try await source.confirmed()
         return report
@@ -37,7 +38,8 @@ struct ImportCheck {
         if removesExtra { report.warnings += extra.findings } else { report.problems += extra.findings }
         report.unchecked.append("the memory and disk of each node, and whether the token may read and write all keys")
         guard var room else {
-            let cause = target.hasBackingStore ? "a Redis backs the store" : "the token lacks the grant read node:*"
+            let hidden = target.info.isSyncline ? "the token lacks the grant read node:*" : "the Redis has no maxmemory"
+            let cause = target.hasBackingStore ? "a Redis backs the store" : hidden
             return report.unchecked.append("the room for the keys, because \(cause)")
         }
         try await extraKeys.weigh(into: &room, afterRemoval: removesExtra)

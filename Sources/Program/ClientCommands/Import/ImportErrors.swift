@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineClient
+import SynclineCommandSupport
 
 /// An error that a server has answered, or a reason not to copy a key. The other keys are still copied.
 struct ImportRefusal: Error {
@@ -17,6 +19,24 @@ struct UnfitSource: Error {
     static let changed = UnfitSource(
         reason: "the Redis has restarted, failed over or moved slots meanwhile; run this command again"
     )
+}
+
+extension Failure {
+    /// Adds the failures of a command that copies keys.
+    static func reportingCopy(_ body: () async throws -> Void) async throws {
+        try await reporting {
+            do {
+                try await body()
+            } catch let failure as RedisPipeline.Failure {
+                throw ExitStatus.unreachable.reporting("\(failure.message); run this command again")
+            } catch let refusal as ImportRefusal {
+                let isDenial = ["NOAUTH", "WRONGPASS", "NOPERM"].contains(refusal.code)
+                throw (isDenial ? ExitStatus.notAllowed : .failure).reporting(refusal.reason)
+            } catch let unfit as UnfitSource {
+                throw ExitStatus.failure.reporting(unfit.reason)
+            }
+        }
+    }
 }
 
 /// Returns nil if a server refuses the request, as hosted ones and restricted users do with many.

@@ -4,8 +4,6 @@ import SynclineCommandSupport
 
 /// The result of an import or its check.
 struct ImportReport: SnakeCaseReport {
-    private static let maxNamedKeys = 100
-
     private(set) var keys = 0
     private(set) var collections = 0
     private(set) var bytes = 0
@@ -31,13 +29,13 @@ struct ImportReport: SnakeCaseReport {
             storeBytes += summary.storeBytes
         case .failure(let refusal):
             refused += 1
-            name(key, for: refusal)
+            problems.name(key, for: refusal)
         }
     }
 
     mutating func count(_ key: CacheKey, difference: ImportRefusal) {
         different += 1
-        name(key, for: difference)
+        problems.name(key, for: difference)
     }
 
     /// Notes what the figures of whole databases show.
@@ -52,11 +50,18 @@ struct ImportReport: SnakeCaseReport {
                 problems.append("database \(number) has fields that expire, which they will not do in Syncline")
             }
         }
-        if keys + refused == 0 { warnings.append("the Redis has no keys to copy, so make sure that the URL is right") }
+        if keys + refused == 0 {
+            warnings.append("\(source.name) has no keys to copy, so make sure that the URL is right")
+        }
     }
+}
 
-    private mutating func name(_ key: CacheKey, for refusal: ImportRefusal) {
-        if problems.count < Self.maxNamedKeys { problems.append("\(key.quoted): \(refusal.reason)") }
+extension [String] {
+    private static var maxNamedKeys: Int { 100 }
+
+    /// Adds a line to a report's problems, unless they are too many to read.
+    mutating func name(_ key: CacheKey, for refusal: ImportRefusal) {
+        if count < Self.maxNamedKeys { append("\(key.quoted): \(refusal.reason)") }
     }
 }
 

@@ -24,7 +24,7 @@ struct ImportRun {
         report.extra = extra.count
         // After the removal, only a writer can have made more.
         if removesExtra { report.problems += extra.findings } else { report.warnings += extra.findings }
-        report.warnings += try await FeatureSurvey.leftBehind(in: present)
+        report.warnings += try await FeatureSurvey.leftBehind(in: present) + FeatureSurvey.leftInCluster(present)
         try await source.confirmed()
         return report
     }

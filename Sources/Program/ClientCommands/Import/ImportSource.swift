@@ -2,15 +2,17 @@
 import SynclineClient
 import SynclineRESP
 
-/// The servers that together have all keys of the Redis that a URL leads to.
+/// The servers that together have all keys to copy.
 struct ImportSource {
     private(set) var servers: [SourceServer] = []
     private var slots: [Endpoint: Set<[Int64]>] = [:]
-    private let access: SourceAccess
+    private let access: any CopySide
+    private let onlyDatabase: Int?
 
-    init(access: SourceAccess) async throws {
+    init(access: any CopySide, onlyDatabase: Int?) async throws {
         self.access = access
-        let named = try await SourceServer(at: access.url.endpoint, access: access)
+        self.onlyDatabase = onlyDatabase
+        let named = try await SourceServer(at: access.endpoint, access: access)
         if named.info.isCluster {
             slots = try await named.slots()
             for endpoint in slots.keys.sorted(by: { $0.description < $1.description }) {
@@ -26,8 +28,11 @@ struct ImportSource {
         for server in servers { try server.requireWhole() }
     }
 
+    var name: String { access.name }
+    var isExported: Bool { access is ClusterAccess }
+
     /// Whether the URL asks for this database.
-    func includes(database: Int) -> Bool { access.url.database ?? database == database }
+    func includes(database: Int) -> Bool { onlyDatabase ?? database == database }
 
     /// The figures of all servers together.
     var databases: [Int: RedisInfo.Database] {
@@ -43,22 +48,22 @@ struct ImportSource {
     /// Returns the same servers with their present figures, or throws if others have the keys now.
     @discardableResult
     func confirmed() async throws -> ImportSource {
-        let now = try await ImportSource(access: access)
+        let now = try await ImportSource(access: access, onlyDatabase: onlyDatabase)
         guard now.slots == slots, now.servers.map(\.info.identity) == servers.map(\.info.identity) else {
             throw UnfitSource.changed
         }
         return now
     }
 
-    func requireDistinct(from target: ImportTarget) async throws {
-        guard let id = target.info.identity else { return }
-        let fence = Array("syncline:\(id.prefix(id.count / 2)):{0}:fence".utf8)
+    /// Throws if this Redis is the cluster itself, or stands behind it.
+    func requireDistinct(from cluster: ImportTarget, calling role: String) async throws {
+        guard let id = cluster.info.identity, let fence = cluster.info.fence else { return }
         for server in servers where server.info.identity == id {
-            throw server.unfit("belongs to the target itself; name the Redis that has the keys")
+            throw server.unfit("belongs to the \(role) itself; name another Redis")
         }
-        for database in Set(servers.flatMap(\.databases)) where target.hasBackingStore {
+        for database in Set(servers.flatMap(\.databases)) where cluster.hasBackingStore {
             guard try await unlessRefused({ try await absent(among: [fence], in: database) }) == [] else { continue }
-            throw servers[0].unfit("is the backing store of the target itself; name the Redis that has the keys")
+            throw servers[0].unfit("is the backing store of the \(role) itself; name another Redis")
         }
     }
 

@@ -4,7 +4,7 @@ import SynclineCollectionCore
 import SynclineRESP
 
 /// One key at both sides, and what each pass does with it.
-struct KeyPair {
+struct KeyPair: KeyJob {
     /// What is remembered of a key after its value has been let go.
     struct Summary {
         let bytes: Int
@@ -37,7 +37,7 @@ struct KeyPair {
         guard let original = try await readOriginal() else { return nil }
         var summary = Summary(of: original, as: key)
         guard original.collection != nil else { return summary }
-        try await requirePlaceForCollection()
+        try await KeyWriter(key: key.name, content: original, target: target).requirePlace()
         if original.isLarge {
             summary.overlap = Int(
                 try await target.withLink { try await $0.ask("MEMORY USAGE", key: key.name) }.int ?? 0
@@ -59,7 +59,7 @@ struct KeyPair {
         if held == collection.count, collection.type != .stream, try await readCopy()?.hasValue(of: original) == true {
             try await writer.writeExpiry()
         } else {
-            if held != 0 { try await requirePlaceForCollection() }
+            if held != 0 { try await writer.requirePlace() }
             try await writer.write(isTaken: held != 0)
         }
         return summary
@@ -72,11 +72,11 @@ struct KeyPair {
         guard let original = try await readOriginal() else { return }
         guard let copy else {
             if original.remaining ?? .max <= Self.lastMoments { return }
-            throw ImportRefusal(reason: "it is missing in Syncline")
+            throw ImportRefusal(reason: "it is missing in \(target.name)")
         }
-        guard copy.hasValue(of: original) else { throw ImportRefusal(reason: "it has another value in Syncline") }
+        guard copy.hasValue(of: original) else { throw ImportRefusal(reason: "it has another value in \(target.name)") }
         guard abs((copy.remaining ?? .max) - (original.remaining ?? .max)) <= Self.expiryTolerance else {
-            throw ImportRefusal(reason: "it has another time to live in Syncline")
+            throw ImportRefusal(reason: "it has another time to live in \(target.name)")
         }
     }
 
@@ -90,16 +90,6 @@ struct KeyPair {
     private func readCopy() async throws -> KeyContent? {
         try await target.withLink {
             try await KeyReader(key: key.name, link: $0, isOriginal: false, takesLarge: takesLarge).read()
-        }
-    }
-
-    /// Throws if the key is under an encrypted prefix, which a transaction would say only after it has deleted the old
-    /// value. No read tells, so this is a write whose condition never holds.
-    private func requirePlaceForCollection() async throws {
-        do {
-            try await target.withLink { try await $0.ask("ZADD", key: key.name, then: "XX GT -inf none") }
-        } catch let refusal as ImportRefusal where refusal.isOfRequest && refusal.code != "UNSUPPORTED" {
-            return
         }
     }
 

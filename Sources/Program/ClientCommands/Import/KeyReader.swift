@@ -94,7 +94,7 @@ struct KeyReader {
     private func readGroups(of entries: inout CollectionValue) async throws -> StreamGroups {
         let stream: RESPValue
         do { stream = try await link.ask("XINFO STREAM", key: key) } catch let refusal as ImportRefusal
-            where !isOriginal && ["UNSUPPORTED", "UPGRADEFIRST"].contains(refusal.code)
+            where ["UNSUPPORTED", "UPGRADEFIRST"].contains(refusal.code)
         {
             return StreamGroups()
         }

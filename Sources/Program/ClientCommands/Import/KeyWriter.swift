@@ -13,18 +13,10 @@ struct KeyWriter {
     /// - Parameter isTaken: Whether the key may have a value that a failure must not destroy.
     func write(isTaken: Bool) async throws {
         switch content.value {
-        case .string(let bytes):
-            try await target.withLink { link in
-                let expiry = RedisWords(content.remaining.map { "PX \($0)" } ?? "")
-                try await link.send([RedisWords("SET", key: key) + [bytes] + expiry])
-            }
-        case .collection where !content.isLarge:
-            let building =
-                [RedisWords("MULTI"), RedisWords("DEL", key: key)] + content.batches(building: key).joined()
-            try await target.withLink { try await $0.send(building + [expiry(of: key), RedisWords("EXEC")]) }
+        case .string(let bytes): try await target.withLink { try await $0.send([setting(bytes)]) }
+        case .collection where !content.isLarge: try await target.withLink { try await $0.send(transaction) }
         case .collection(let collection):
-            Console.status("writing a large collection; Ctrl-C takes effect after it")
-            try await Signals.postponingTermination {
+            try await uninterrupted {
                 // Even a draft that is too large for RENAME shows that the store takes the value.
                 let needsDraft = isTaken || collection.bytes <= CollectionLimits().writeBytes
                 if needsDraft, try await target.withLink({ try await replace(byDraftOf: collection, over: $0) }) {
@@ -35,7 +27,76 @@ struct KeyWriter {
         }
     }
 
+    /// Returns false, and changes nothing, if the key exists, even if a client creates it meanwhile.
+    func create() async throws -> Bool {
+        switch content.value {
+        case .string(let bytes):
+            return try await target.withLink { try await $0.send([setting(bytes) + RedisWords("NX")])[0].string != nil }
+        case .collection where !content.isLarge: return try await target.withLink(createByTransaction)
+        case .collection(let collection):
+            var isCreated = false
+            try await uninterrupted {
+                isCreated = try await target.withLink { try await create(byDraftOf: collection, over: $0) }
+            }
+            return isCreated
+        }
+    }
+
+    /// Throws if a collection's key is under an encrypted prefix, which a transaction would say only after it has
+    /// deleted the old value. No read tells, so this is a write whose condition never holds.
+    func requirePlace() async throws {
+        guard content.collection != nil else { return }
+        do {
+            try await target.withLink { try await $0.ask("ZADD", key: key, then: "XX GT -inf none") }
+        } catch let refusal as ImportRefusal where refusal.isOfRequest && refusal.code != "UNSUPPORTED" {
+            return
+        }
+    }
+
     func writeExpiry() async throws { try await target.withLink { try await $0.send([expiry(of: key)]) } }
+
+    private func setting(_ bytes: [UInt8]) -> RedisWords {
+        RedisWords("SET", key: key) + [bytes] + RedisWords(content.remaining.map { "PX \($0)" } ?? "")
+    }
+
+    private var transaction: [RedisWords] {
+        let building = [RedisWords("MULTI"), RedisWords("DEL", key: key)] + content.batches(building: key).joined()
+        return building + [expiry(of: key), RedisWords("EXEC")]
+    }
+
+    private func uninterrupted(_ body: () async throws -> Void) async rethrows {
+        Console.status("writing a large collection; Ctrl-C takes effect after it")
+        try await Signals.postponingTermination(during: body)
+    }
+
+    private func createByTransaction(over link: ImportLink) async throws -> Bool {
+        guard try await link.send([RedisWords("WATCH", key: key), RedisWords("EXISTS", key: key)])[1].int == 0 else {
+            try await link.ask("UNWATCH")
+            return false
+        }
+        guard try await link.send(transaction).last?.elements != nil else {
+            // The next attempt sees whether the key is still there.
+            throw ImportRefusal(reason: "BUSY clients keep changing a key that is to be restored")
+        }
+        return true
+    }
+
+    /// Building it in place could mix it with what a client writes, and a second run would keep the half of a first.
+    private func create(byDraftOf collection: CollectionValue, over link: ImportLink) async throws -> Bool {
+        // A killed run may have left its draft.
+        guard try await link.send([RedisWords("DEL", key: draft), RedisWords("EXISTS", key: key)])[1].int == 0 else {
+            return false
+        }
+        try await build(collection, as: draft, over: link)
+        do {
+            if try await link.send([RedisWords("RENAMENX") + [draft, key]])[0].int == 1 { return true }
+        } catch let refusal as ImportRefusal where refusal.isOfRequest {
+            try await link.ask("DEL", key: draft)
+            throw ImportRefusal(reason: "it cannot appear in one step (\(refusal.reason)), so it needs --replace")
+        }
+        try await link.ask("DEL", key: draft)
+        return false
+    }
 
     /// It begins like the key, for grants and policies. It is the same in each run, which so removes what a killed
     /// one has left.
@@ -68,7 +129,7 @@ struct KeyWriter {
     private func requireWhole(_ collection: CollectionValue, as name: [UInt8], over link: ImportLink) async throws {
         do {
             guard try await link.ask(collection.type.commands.count, key: name).int == Int64(collection.count) else {
-                throw ImportRefusal(reason: "it was evicted or changed in Syncline while it was written")
+                throw ImportRefusal(reason: "it was evicted or changed in \(target.name) while it was written")
             }
         } catch let refusal as ImportRefusal where refusal.code == "NOPERM" {
             // A token that may only write gets a warning at the end.

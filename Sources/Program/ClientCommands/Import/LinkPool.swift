@@ -7,11 +7,14 @@ final class LinkPool: Sendable {
     private static let maxRetries = 5
     private static let pageKeys = 2_048
 
+    /// What a sentence calls the side.
+    let name: String
     private let database: Int
     private let open: @Sendable (_ attempt: Int) async throws -> ImportLink
     private let idle = Mutex<[ImportLink]>([])
 
-    init(database: Int, open: @escaping @Sendable (_ attempt: Int) async throws -> ImportLink) {
+    init(name: String, database: Int, open: @escaping @Sendable (_ attempt: Int) async throws -> ImportLink) {
+        self.name = name
         self.database = database
         self.open = open
     }

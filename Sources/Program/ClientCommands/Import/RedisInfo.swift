@@ -25,10 +25,14 @@ struct RedisInfo {
     func number(_ name: String) -> Int { fields[name].flatMap { Int($0) } ?? 0 }
 
     var isSentinel: Bool { (fields["redis_mode"] ?? fields["server_mode"]) == "sentinel" }
+    var isSyncline: Bool { fields["syncline_version"] != nil }
     var isCluster: Bool { number("cluster_enabled") == 1 }
     var isMaster: Bool { fields["role"] == "master" }
     /// Redis draws it at each start. All nodes of a Syncline cluster have the cluster's id here.
     var identity: String? { fields["run_id"] }
+
+    /// The key by which a Syncline cluster claims the Redis that backs it.
+    var fence: [UInt8]? { identity.map { Array("syncline:\($0.prefix($0.count / 2)):{0}:fence".utf8) } }
 
     /// The commands that have been called, such as `get` and `object|freq`.
     var commands: [String] { rows(after: "cmdstat_").filter { $0.figures.number("calls") > 0 }.map(\.name) }

@@ -10,22 +10,22 @@ struct SourceServer {
 
     let endpoint: Endpoint
     let info: RedisInfo
-    private let access: SourceAccess
+    private let access: any CopySide
 
-    init(at endpoint: Endpoint, access: SourceAccess) async throws {
+    init(at endpoint: Endpoint, access: any CopySide) async throws {
         self.endpoint = endpoint
         self.access = access
-        info = try await access.connect(to: endpoint).info()
+        info = try await access.info(of: endpoint)
     }
 
     /// The databases that may have keys. A Syncline node does not always know them.
     var databases: [Int] {
-        info["syncline_version"] == nil ? info.databases.keys.sorted() : Array(0..<CacheDatabase.count)
+        info.isSyncline ? Array(0..<CacheDatabase.count) : info.databases.keys.sorted()
     }
 
     func links(database: Int = 0) -> LinkPool {
-        LinkPool(database: database) { _ in
-            let link = try await access.connect(to: endpoint)
+        LinkPool(name: access.name, database: database) { attempt in
+            let link = try await access.connect(to: endpoint, attempt: attempt)
             // The keys that a restart has lost would pass for expired ones.
             guard try await link.info("server").identity == info.identity else { throw UnfitSource.changed }
             return link
@@ -55,7 +55,7 @@ struct SourceServer {
     /// Asks a Sentinel.
     func master() async throws -> SourceServer {
         let all = try await ask("SENTINEL MASTERS").elements ?? []
-        let name = access.options.redisMaster
+        let name = access.masterName
         let meant = all.filter { name == nil || $0["name"]?.string == name }
         guard meant.count == 1, let host = meant[0]["ip"]?.string, let port = Int(meant[0]["port"]?.string ?? "") else {
             let names = all.compactMap { $0["name"]?.string }.sorted().joined(separator: ", ")

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCollectionCore
+import SynclinePrimitives
 import SynclineRESP
 
 /// The consumer groups of a stream, which are read and built by the commands that all versions of Redis have for that.
@@ -60,6 +61,30 @@ struct StreamGroups {
             groups.append(group)
             entriesRead.append(found["entries-read"]?.int)
             idleTimes.append(pending.map(\.idle))
+        }
+    }
+
+    /// Takes them from a stream as the store keeps it.
+    /// - Parameter now: The Unix time in milliseconds.
+    init(storedIn stream: CollectionValue, now: UInt64) {
+        guard stream.type == .stream,
+            case .report(let report) = stream.answer(to: .describe(StreamQuestion(.consumers, count: stream.itemCount)))
+        else { return }
+        lastIDWords = RedisWords("\(report.lastID) ENTRIESADDED \(report.added) MAXDELETEDID \(report.maxDeleted)")
+        for found in report.groups {
+            var group = Group(name: found.name, lastDelivered: found.position.id ?? report.lastID)
+            group.consumers = found.consumers.map(\.name)
+            var idle: [Int64] = []
+            found.pending.forEach { name, record in
+                let id = StreamID(bytes: name)
+                guard stream.has(id) else { return }
+                let entry = PendingEntry(record: record)
+                group.pending.append(Pending(id: id, consumer: entry.consumer, deliveries: Int64(entry.deliveries)))
+                idle.append(Int64(clamping: now - min(now, entry.deliveredAt)))
+            }
+            groups.append(group)
+            entriesRead.append(found.position.entriesRead.map(Int64.init))
+            idleTimes.append(idle)
         }
     }
 

@@ -2,18 +2,24 @@
 import FoundationEssentials
 import SynclineClient
 
-/// Logs in at the servers of the source.
-struct SourceAccess {
-    let options: SourceOptions
+/// Logs in at the servers of a Redis.
+struct RedisAccess: CopySide {
+    let name = "the Redis"
+    let options: RedisOptions
     let url: RedisURL
 
-    init(options: SourceOptions) throws {
+    init(options: RedisOptions) throws {
         self.options = options
         url = try RedisURL(options.url)
     }
 
+    var endpoint: Endpoint { url.endpoint }
+    var masterName: String? { options.redisMaster }
+
+    func info(of endpoint: Endpoint) async throws -> RedisInfo { try await connect(to: endpoint, attempt: 0).info() }
+
     /// Connects to the URL's server, or to one that it has named.
-    func connect(to endpoint: Endpoint) async throws -> ImportLink {
+    func connect(to endpoint: Endpoint, attempt _: Int) async throws -> ImportLink {
         let ownTrust = (options.redisCa ?? url.authoritiesFile).map { Access(tls: .authorities(file: $0)) }
         let link = try await ImportLink(to: endpoint.with(ownTrust ?? (url.usesTLS ? Access(tls: .systemRoots) : nil)))
         var denial: ImportRefusal?

@@ -2,11 +2,12 @@
 import ArgumentParser
 
 /// What the command line says of the Redis.
-struct SourceOptions: ParsableArguments {
+struct RedisOptions: ParsableArguments {
     @Argument(
         help: ArgumentHelp(
-            "The Redis, one of its Sentinels, or a node of a Redis Cluster, as redis://user:password@host:port. "
-                + "Use rediss:// for TLS; valkey:// and valkeys:// work too. A path such as /2 names one database."
+            "The Redis, one of its Sentinels, or for an import a node of a Redis Cluster, as "
+                + "redis://user:password@host:port. Use rediss:// for TLS; valkey:// and valkeys:// work too. "
+                + "A path such as /2 names one database."
         )
     )
     var url: String
@@ -19,7 +20,7 @@ struct SourceOptions: ParsableArguments {
     )
     var redisCa: String?
 
-    @Option(help: ArgumentHelp("The master to copy, if the URL names a Sentinel that has several.", valueName: "name"))
+    @Option(help: ArgumentHelp("The master to use, if the URL names a Sentinel that has several.", valueName: "name"))
     var redisMaster: String?
 
     func validate() throws { _ = try RedisURL(url) }
