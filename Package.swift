@@ -290,7 +290,7 @@ let outer: [Target] = [
         nio + [
             "Primitives", "AccessCore", "PlacementCore", "Replica", "SynclineClient", "Formats", "Secrets", "Telemetry",
             "TLS", "Storage", "Ports", "Settings", "Services", "Catalogue", "CommandSupport", "RESP", "CacheCore",
-            "CollectionCore", arguments,
+            "CollectionCore", "QueueCore", "RaftCore", arguments,
         ]
     ),
     module(

@@ -41,6 +41,9 @@ package struct TransactionLedger: Sendable {
 
     package var preparedCount: Int { tables.prepared.count }
 
+    /// Each prepared transaction, with the shard that knows whether it counts.
+    package var deciders: [(id: TransactionID, shard: ShardID)] { tables.prepared.map { ($0.key, $0.value.decider) } }
+
     /// The index of the first entry whose transaction is still prepared.
     package var oldestPrepared: UInt64? { tables.prepared.values.lazy.map(\.pieces[0].version.index).min() }
 

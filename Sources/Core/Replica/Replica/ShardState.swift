@@ -322,7 +322,7 @@ extension ShardState {
         try self.init(reading: ByteReader(bytes), shard: shard, limits: limits, index: index)
     }
 
-    init(reading source: consuming ByteReader, shard: ShardID, limits: ShardLimits, index: IndexLayout)
+    package init(reading source: consuming ByteReader, shard: ShardID, limits: ShardLimits, index: IndexLayout)
         throws(DecodingError)
     {
         var reader = source

@@ -22,7 +22,8 @@ struct CacheReseal: AsyncParsableCommand {
 
     func run() async throws {
         try await Failure.reporting {
-            let (address, before) = try await agreement()
+            let addresses = try http.addresses(connection)
+            let (address, before) = try await SealingStatus.agreed(at: addresses)
             var (pass, resealed) = (Tally(), 0)
             // A write that was encrypted with the old key may land behind the walk, so only an idle pass ends the work.
             for _ in 0..<Self.maxPasses {
@@ -32,7 +33,8 @@ struct CacheReseal: AsyncParsableCommand {
             }
             // Beneath a volatile value, the log may still hold one with the old key, which a crash would bring back.
             _ = try await post("/v1/cache/flush", #"{"all": true}"#, address)
-            guard pass.resealed == 0, try await agreement().status.sealing == before.sealing else {
+            guard pass.resealed == 0, try await SealingStatus.agreed(at: addresses).status.sealing == before.sealing
+            else {
                 let message = "the nodes did not keep to one set of keys while the values were resealed"
                 throw HTTPError(message: message, remedy: "keep all keys, and run this command again")
             }
@@ -48,36 +50,6 @@ struct CacheReseal: AsyncParsableCommand {
         }
     }
 
-    /// Returns a node to work through, provided that all nodes encrypt alike.
-    private func agreement() async throws -> (address: Endpoint, status: Status) {
-        var found: [(address: Endpoint, status: Status)] = []
-        for address in try http.addresses(connection) { found.append((address, try await status([address]))) }
-        let first = found[0].status
-        for member in first.nodes {
-            var known = found.first { $0.status.node == member.name }?.status
-            var cause = ""
-            if known == nil {
-                do {
-                    known = try await status(found.map(\.address).ways(to: member.httpAddress), of: member.name)
-                } catch {
-                    cause = " (\(error.firstCause.isEmpty ? error.message : error.firstCause))"
-                }
-            }
-            guard let known, known.node == member.name, known.cluster == first.cluster else {
-                let remedy = "start it, or name the address of every node with --http HOST:PORT"
-                throw HTTPError(message: "\(member.name) does not tell which keys it has\(cause)", remedy: remedy)
-            }
-            guard known.sealing == first.sealing else {
-                throw HTTPError(
-                    message:
-                        "the nodes differ: \(first.node) has \(first.sealing), but \(known.node) has \(known.sealing)",
-                    remedy: "give all nodes the same cache-sealed and cache-keys, and wait for reload-ms"
-                )
-            }
-        }
-        return found.first { $0.status.nodes.first(where: \.isSelf)?.serve?.contains("cache") != false } ?? found[0]
-    }
-
     private func walk(_ address: Endpoint) async throws -> Tally {
         var (sum, cursor) = (Tally(), "0")
         repeat {
@@ -91,10 +63,6 @@ struct CacheReseal: AsyncParsableCommand {
             cursor = page.cursor ?? "0"
         } while cursor != "0"
         return sum
-    }
-
-    private func status(_ ways: [Endpoint], of node: String? = nil) async throws(HTTPError) -> Status {
-        try await ClusterRequests.checked(HTTPRequest.send("/status", to: ways, node: node)).decoded(Status.self)
     }
 
     /// Repeating these requests does no harm, and an election should not end a long walk.
@@ -118,22 +86,4 @@ private struct Tally: Codable {
     var resealed = 0
     var failed = 0
     var problems: [String] = []
-}
-
-/// A part of `GET /status`. Older versions name neither prefixes nor keys.
-private struct Status: Decodable {
-    var node: String
-    var cluster: String
-    var nodes: [ClusterView.Member]
-    var prefixes: [String]?
-    var keys: [String]?
-
-    var sealing: String { "the prefixes \(prefixes ?? []) and the keys \(keys ?? [])" }
-
-    enum CodingKeys: String, CodingKey {
-        case node, nodes
-        case cluster = "cluster_id"
-        case prefixes = "cache_sealed"
-        case keys = "cache_key_ids"
-    }
 }

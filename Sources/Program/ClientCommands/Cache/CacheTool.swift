@@ -10,8 +10,7 @@ struct CacheTool: AsyncParsableCommand {
         subcommands: [
             CacheGet.self, CacheSet.self, CacheDelete.self, CacheIncrement.self, CacheCommitCommand.self,
             CacheScan.self, CacheTop.self, CacheLineCommand.self, CacheStatistics.self, CacheFlush.self,
-            CacheReseal.self,
-            CacheImport.self, CacheExport.self,
+            CacheReseal.self, CacheImport.self, CacheExport.self, CacheRestore.self,
         ]
     )
 }

@@ -11,7 +11,7 @@ struct QueueTool: AsyncParsableCommand {
             QueuePublish.self, QueueReceive.self, QueueConsume.self, QueueAck.self, QueueNack.self, QueueReturn.self,
             QueueReject.self, QueueExtend.self, QueuePeek.self, QueueGet.self, QueueStatistics.self, QueueList.self,
             QueueDeclare.self, QueueUpdate.self, QueuePurge.self, QueueRedrive.self, QueuePause.self, QueueResume.self,
-            QueueDelete.self, QueueCancel.self,
+            QueueDelete.self, QueueCancel.self, QueueRestore.self,
         ]
     )
 }

@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`syncline queue restore` brings one queue of a backup back into a running cluster."""
+
+import signal
+
+import pytest
+
+from harness import Cluster, eventually, fields, same
+from support.backups import backup, brought_back
+from support.cache import ask, pipeline
+from support.growth import begun
+from support.imports import disturbed
+from support.released_data import sqs
+
+
+@pytest.fixture
+def node():
+    with Cluster(1, flags=["--shards", 4]) as cluster:
+        cluster.start()
+        begun(cluster)
+        yield cluster[0]
+
+
+@pytest.fixture
+def file(tmp_path):
+    return tmp_path / "backup"
+
+
+def stats(client, queue="jobs"):
+    return fields(client.must("QUEUE.STATS", queue))
+
+
+def drained(client):
+    messages = []
+    while batch := list(map(fields, client.must("QUEUE.RECEIVE", "jobs", "COUNT", 1_000))):
+        client.must("QUEUE.ACK", "jobs", *(message["receipt"] for message in batch))
+        messages += batch
+    return messages
+
+
+def test_a_deleted_queue_returns_with_its_settings_and_each_key_in_order(node, file):
+    client = node.resp()
+    ask(client, "QUEUE.DECLARE jobs LANES 3 LEASE 600000 MAXATTEMPTS 4 DEADLETTER graves MAXLEN 900 PERKEY 2"
+                "|QUEUE.PUBLISH jobs-too old|SET key old")
+    sent = [(f"key-{number % 7}", str(number)) for number in range(140)]
+    pipeline(client, [("QUEUE.PUBLISH", "jobs", body, "KEY", key) for key, body in sent])
+    client.must("QUEUE.RECEIVE", "jobs", "COUNT", 3)
+    backup(node, file)
+    before = stats(client)
+    ask(client, "QUEUE.DELETE jobs|QUEUE.PURGE jobs-too|SET key new")
+    report = brought_back(node, "queue", "jobs", file, "--dry-run")
+    same((report["messages"], report["declared"], client("QUEUE.STATS", "jobs")), (140, True, None))
+    same(brought_back(node, "queue", "jobs", file)["messages"], 140)
+    same(stats(client)["settings"], before["settings"])
+    received = [(message["key"], message["body"]) for message in drained(client)]
+    same(*(sorted(each, key=lambda pair: pair[0]) for each in (received, sent)))
+    same((stats(client, "jobs-too")["ready"], client("GET", "key")), (0, "new"))
+
+
+def test_messages_keep_their_properties_and_their_times_run_on(node, file):
+    client = node.resp()
+    client.must("QUEUE.PUBLISH", "jobs", "dead")
+    client.must("QUEUE.REJECT", "jobs", fields(client.must("QUEUE.RECEIVE", "jobs")[0])["receipt"])
+    client.must("QUEUE.PUBLISH", "jobs", b"\xff\x00", "PRIORITY", 7, "TENANT", "shop", "HEADER", "kind", b"\xfe")
+    ask(client, "QUEUE.PUBLISH jobs later DELAY 9000000 TTL 20000000|QUEUE.PUBLISH jobs brief TTL 3000")
+    backup(node, file)
+
+    def look():
+        ready, late = (fields(client.must("QUEUE.PEEK", "jobs", "STATE", state)[0]) for state in ("ready", "delayed"))
+        return [ready[name] for name in ("body", "priority", "tenant", "headers")], late["due_at"], late["expires_at"]
+
+    eventually("the brief message expires", lambda: stats(client)["expired_total"] == 1)
+    before = look()
+    client.must("QUEUE.PURGE", "jobs")
+    report = brought_back(node, "queue", "jobs", file)
+    same([report[name] for name in ("messages", "expired", "dead", "declared")], [2, 1, 1, False])
+    after = look()
+    same((after[0], after[1:]), (before[0], pytest.approx(before[1:], abs=60_000, rel=0)))
+    report = brought_back(node, "queue", "jobs", file, "--append", "--dead")
+    same((report["messages"], report["duplicates"]), (1, 2))
+
+
+def test_a_queue_with_messages_takes_more_only_on_request_and_only_if_they_fit(node, file):
+    client = node.resp()
+    client.must("QUEUE.PUBLISHMANY", "jobs", "a", "b")
+    backup(node, file)
+    ask(client, "QUEUE.PURGE jobs|QUEUE.PUBLISH jobs new|QUEUE.UPDATE jobs MAXLEN 2 OVERFLOW DROPOLDEST")
+    assert "--append" in brought_back(node, "queue", "jobs", file, status=1)
+    assert "--max-length" in brought_back(node, "queue", "jobs", file, "--append", status=1)
+    assert "no queue 'job'" in brought_back(node, "queue", "job", file, status=1)
+    client.must("QUEUE.UPDATE", "jobs", "MAXLEN", 3)
+    brought_back(node, "queue", "jobs", file, "--append")
+    client.must("QUEUE.PURGE", "jobs")
+    # A second purge must not make the messages pass for duplicates.
+    brought_back(node, "queue", "jobs", file)
+    same([message["body"] for message in drained(client)], ["a", "b"])
+
+
+def test_an_interrupted_restore_goes_on_without_storing_a_message_twice(node, file):
+    client, bodies = node.resp(), [f"body-{number}" for number in range(600)]
+    client.must("QUEUE.PUBLISHMANY", "jobs", *bodies)
+    backup(node, file)
+    client.must("QUEUE.PURGE", "jobs")
+    status, _ = disturbed(node, file, b"body-300", lambda process, _: process.kill(), ("queue", "restore", "jobs"))
+    assert status == -signal.SIGKILL and 0 < stats(client)["ready"] < 600
+    brought_back(node, "queue", "jobs", file, "--append")
+    same([message["body"] for message in drained(client)], bodies)
+
+
+def test_the_messages_of_an_sqs_queue_keep_their_attributes(node, file):
+    attributes = {"size": {"DataType": "Number", "StringValue": "7"}}
+    sqs(node, "CreateQueue", QueueName="jobs.fifo", Attributes={"FifoQueue": "true"})
+    sqs(node, "SendMessage", QueueUrl="jobs.fifo", MessageBody="job", MessageAttributes=attributes, MessageGroupId="g",
+        MessageDeduplicationId="one")
+    backup(node, file)
+    sqs(node, "PurgeQueue", QueueUrl="jobs.fifo")
+    brought_back(node, "queue", "jobs.fifo", file)
+    (message,) = sqs(node, "ReceiveMessage", QueueUrl="jobs.fifo", MessageAttributeNames=["All"],
+                     AttributeNames=["All"])["Messages"]
+    same((message["Body"], message["MessageAttributes"], message["Attributes"]["MessageGroupId"]),
+         ("job", attributes, "g"))
