@@ -123,7 +123,7 @@ docs: test-build ## Write the generated pages, and copy the version to the chart
 	@git --no-pager diff --stat -- docs deploy clients Tests/HTTPFrontEndTests/Scripts
 
 ##@ Long runs under faults
-.PHONY: sim fuzz kill-run cache-run growth-run soak-run upgrade-run transaction-run backup-run
+.PHONY: sim fuzz kill-run cache-run growth-run soak-run upgrade-run transaction-run backup-run s3-run
 
 sim: tools ## Simulate clusters under faults. SEEDS=50 sets how many, and SEED=7 replays one.
 	@scripts/swift.sh release build --product syncline-sim
@@ -157,6 +157,10 @@ transaction-run: $(BUILT) ## Transfer between keys under faults for SPAN=600 sec
 backup-run: $(BUILT) ## Back up and restore 1 GiB under load, compare every byte, and print the times.
 	@scripts/setup.sh python
 	@$(RUN).backup_large
+
+s3-run: $(BUILT) ## Upload backups to an S3 server on loopback with rclone, break one upload, and restore from there.
+	@scripts/setup.sh s3
+	@$(RUN).s3_run
 
 ##@ Measure
 .PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures lock-figures

@@ -25,7 +25,7 @@ case ${1:-} in
         # These use the tests' harness, which has no annotations.
         mypy --strict --ignore-missing-imports --explicit-package-bases \
             benchmarks/runs/{soak_run,stall_run,cache_figures,frameworks,sqs_run,sqs_figures,lock_figures,languages}.py \
-            benchmarks/runs/{applications,workers,members,collection_figures,valkey_tests}.py \
+            benchmarks/runs/{applications,workers,members,collection_figures,valkey_tests,s3_run}.py \
             benchmarks/runs/sqs_clients/*.py
         mypy --strict --ignore-missing-imports benchmarks/runs/programs/*.py
         mypy --strict --follow-imports=silent --package benchmarks.stages

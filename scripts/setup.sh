@@ -169,6 +169,10 @@ case ${1:-build} in
         if grep -qsx ID=debian /etc/os-release; then ensure chromium:chromium; fi
         python_packages
         ;;
+    s3)
+        scripts/setup.sh python
+        from_conda_forge .build-tools/s3 rclone seaweedfs || fail "rclone and SeaweedFS need micromamba to be installed"
+        ;;
     package) ensure strip:binutils dpkg-shlibdeps:dpkg-dev ;;
     package-test)
         ensure strip:binutils dpkg-shlibdeps:dpkg-dev debootstrap:debootstrap systemd-nspawn:systemd-container pgrep:procps
@@ -182,6 +186,6 @@ case ${1:-build} in
         ;;
     *)
         fail "usage: setup.sh PURPOSE, which is build, checks, lint, quick, python, redis, frameworks, libraries," \
-            "languages, applications, sqs, wrk, valkey, test, package, package-test or chart-test"
+            "languages, applications, sqs, wrk, valkey, s3, test, package, package-test or chart-test"
         ;;
 esac
