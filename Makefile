@@ -201,8 +201,8 @@ layout-figures: $(BUILT) .build-old/syncline-177d170 ## Measure jobs and their l
 	@scripts/setup.sh applications
 	@$(LIBRARY_RUN).layout_figures --old .build-old/syncline-177d170 $(ARGS)
 
-memory-figures: $(BUILT) ## Measure the memory of messages, keys and connections, and a node at its limit (ARGS=limit).
-	@scripts/setup.sh python
+memory-figures: $(BUILT) ## Measure the memory of messages, keys, connections and exports, and a node at its limit.
+	@scripts/setup.sh redis
 	@$(RUN).memory_figures $(ARGS)
 
 size-figures: $(BUILT) ## Measure large scripts, pipelines and snapshots, and the large day under a memory limit.

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures what messages, keys and connections cost a node, what it gives back, and its peak under a limit.
 
+The part `export` measures the command line instead.
 Memory is that of the process without mapped files. The last three parts need the right to make a control group.
 """
 
@@ -8,7 +9,9 @@ import argparse
 import contextlib
 import itertools
 import os
+import re
 import resource
+import subprocess
 import sys
 import threading
 import time
@@ -16,7 +19,8 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness import Client, Cluster, Node, Refusal, eventually
+from harness import HOST, Client, Cluster, Node, Refusal, eventually, spawn
+from support.redis_server import redis_server
 
 from .stall_run import Command, loop_time
 
@@ -156,9 +160,38 @@ def limit(size: int, limited: int) -> None:
             report(f"{name}: peak against the limit of {limited} of {size} nodes", most, 1)
 
 
+def export_peak(keys: int) -> int:
+    """Returns the most KiB that the command was seen to hold. Every tenth key is a hash of ten fields."""
+    def command(number: int) -> Command:
+        pairs = (word for field in range(10) for word in (field, "x" * 100))
+        return LOADS["keys"][1](number) if number % 10 else ("HSET", f"hash:{number}", *pairs)
+
+    with Cluster(1) as cluster, redis_server(cluster.folder) as (port, real):
+        cluster.start()
+        client, most = cluster[0].resp(), 0
+        for first in range(0, keys, BATCH):
+            if refused := refusals(client, command, first):
+                sys.exit(refused[0])
+        words = ["cache", "export", f"redis://{HOST}:{port}", "--endpoint", cluster[0].endpoint]
+        with spawn(cluster.binary, *words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+            while process.poll() is None:
+                status = Path(f"/proc/{process.pid}/status").read_text()
+                most = max([most, *map(int, re.findall(r"RssAnon:\s*(\d+)", status))])
+                time.sleep(0.01)
+        assert process.returncode == 0 and real.dbsize() == keys, "The export has failed."
+        return most
+
+
+def export() -> None:
+    peaks = {keys: export_peak(keys) for keys in (20_000, 200_000)}
+    for keys, most in peaks.items():
+        report(f"export: MiB at the peak for {keys} keys", most / 1_024)
+    report("export: its memory for ten times the data", peaks[200_000] / peaks[20_000], 1.5)
+
+
 def main() -> None:
     others: dict[str, Callable[[], None]] = {
-        "connections": connections, "limit": lambda: limit(size=1, limited=1),
+        "connections": connections, "export": export, "limit": lambda: limit(size=1, limited=1),
         "replicas": lambda: limit(size=3, limited=3), "follower": lambda: limit(size=3, limited=1)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", help=f"Some of {', '.join([*LOADS, *others])}.")
