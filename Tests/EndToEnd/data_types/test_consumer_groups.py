@@ -143,7 +143,7 @@ def test_pending_entries_outlast_moves_kills_and_a_restore():
         same(state(cluster[2].resp()), before)
 
 
-@pytest.mark.parametrize("count", [10, 10_000])
+@pytest.mark.parametrize("count", [10, 4_000, 10_000])
 def test_an_import_brings_groups_and_pending_entries(node, real, count):
     fill(real, count, pending=count - 2)
     ask(real, "XACK jobs g 2-0|XCLAIM jobs g late 0 3-0 IDLE 900000 RETRYCOUNT 7|XGROUP CREATECONSUMER jobs g idle"

@@ -7,6 +7,9 @@ typealias RedisWords = [[UInt8]]
 
 /// A connection to one side of an import.
 struct ImportLink: Sendable {
+    /// Well below the number that may wait on a connection. A transaction can have more.
+    private static let commandsAtOnce = 1_024
+
     let pipeline: RedisPipeline
 
     init(to endpoint: Endpoint) async throws { pipeline = try await RedisPipeline(to: endpoint) }
@@ -23,7 +26,10 @@ struct ImportLink: Sendable {
     /// Throws the first error among the answers, including those within that of EXEC.
     @discardableResult
     func send(_ commands: [RedisWords]) async throws -> [RESPValue] {
-        let answers = try await pipeline.send(commands)
+        var answers: [RESPValue] = []
+        for first in stride(from: 0, to: commands.count, by: Self.commandsAtOnce) {
+            answers += try await pipeline.send(Array(commands[first...].prefix(Self.commandsAtOnce)))
+        }
         for answer in answers {
             for case .error(let line) in answer.elements ?? [answer] { throw ImportRefusal(reason: line) }
         }
