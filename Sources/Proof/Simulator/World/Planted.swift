@@ -336,7 +336,13 @@ package struct PlantedBug: Sendable {
             knownSeed: 2,
             others: [.commitAtomicity]
         ),
-        PlantedBug(name: "moved-before-repetition", scenario: "slots", checker: .cacheHistory, seeds: 100),
+        PlantedBug(
+            name: "moved-before-repetition",
+            scenario: "slots",
+            checker: .cacheHistory,
+            seeds: 400,
+            knownSeed: 112
+        ),
         PlantedBug(
             name: "late-readers-answered",
             scenario: "slot-commits",
