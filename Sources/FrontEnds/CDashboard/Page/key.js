@@ -43,15 +43,8 @@ const keyInfo = new Source(async () => ({
   info: await get("v1/cache/_/info", chosenKey()).catch(error => (error.status === 404 ? null : Promise.reject(error))),
 }), Infinity);
 
-/** A long text arrives as bytes if the node has cut it within a character. */
-function mendCut(part) {
-  const data = decodeBase64(part.base64 ?? "");
-  const text = new TextDecoder().decode(data, { stream: true });
-  return data.length === ENTRY_BYTES && !text.includes("\ufffd") ? text : part;
-}
-
 function entryTable(type) {
-  const column = (label, part) => label && textColumn(label, null, entry => userText(mendCut(entry[part]), Infinity));
+  const column = (label, part) => label && textColumn(label, null, entry => userText(entry[part], Infinity));
   const [name, value] = ENTRY_LABELS[type];
   return new Table("Contents", { key: () => "entry", empty: "It has no members." },
     flatten([column(name, "name"), column(value, "value")]));
