@@ -12,7 +12,7 @@ CONTAINERS = {"client": "id", "cluster": "info", "command": "count", "config": "
               "memory": "usage a", "object": "encoding a", "pubsub": "numpat", "script": "kill", "sentinel": "masters",
               "slowlog": "len", "xgroup": "destroy a g", "xinfo": "stream a"}
 NOT_IN_MULTI = {"auth", "flushall", "flushdb", "hello", "psubscribe", "punsubscribe", "subscribe", "unsubscribe",
-                "ssubscribe", "sunsubscribe"}
+                "ssubscribe", "sunsubscribe", "monitor"}
 NOT_IN_SCRIPTS = {"cluster", "command", "flushall", "flushdb", "slowlog"}
 # A Redis without cluster mode answers ERR to these too.
 OF_CLUSTER_MODE = {"asking", "readonly", "readwrite"}

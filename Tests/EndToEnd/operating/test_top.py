@@ -182,6 +182,9 @@ def test_names_cannot_control_the_terminal(terminal):
 def test_the_view_follows_keys_sizes_and_a_suspension_and_restores_the_terminal(terminal):
     terminal.press("s")
     terminal.shows(r"QUEUE BY BACKLOG\n.* 20 .* deep$")
+    terminal.press("k")
+    terminal.shows(r"BIG KEY\n.* string .* k$")
+    terminal.press("k")
     terminal.resize(22, 80)
     terminal.shows(r"\A.*ready: 3/3(.|\n)*\(9 more\)(.|\n)* mild$")
     terminal.resize(3, 10)

@@ -15,8 +15,9 @@ struct TopCommand: AsyncParsableCommand {
         commandName: "top",
         abstract: "Watch the nodes, their caches, the busiest queues, the contended locks, and hot and big keys.",
         discussion: """
-            Press q to quit, and s to sort the queues by backlog or by rate. A pipe gets one plain frame after \
-            another. The token needs the grant 'read node:*', and it sees the queues, locks and keys that it may read.
+            Press q to quit, s to sort the queues by backlog or by rate, and k to see the big keys too. A pipe gets \
+            one plain frame after another. The token needs the grant 'read node:*', and it sees the queues, locks and \
+            keys that it may read.
             """
     )
 
@@ -111,9 +112,10 @@ struct TopCommand: AsyncParsableCommand {
         sink.yield(.frame(first))
         for await event in events {
             switch event {
-            case .frame(let frame): layout = TopLayout(frame: frame, sortsByBacklog: layout.sortsByBacklog)
+            case .frame(let frame): layout.frame = frame
             case .key("q"), .key("Q"), .signal(SIGINT): return
             case .key("s"): layout.sortsByBacklog.toggle()
+            case .key("k"): layout.showsKeys.toggle()
             case .key, .signal(SIGWINCH): break
             case .signal(SIGCONT): screen.enter()
             case .signal(SIGTSTP):
@@ -122,7 +124,7 @@ struct TopCommand: AsyncParsableCommand {
                 screen.enter()
             case .signal(let number): throw ExitCode(128 + number)
             }
-            screen.draw(layout.lines(height: screen.size.rows, hint: "  (q quits, s sorts the queues)"))
+            screen.draw(layout.lines(height: screen.size.rows, hint: "  (q quits, s sorts queues, k shows keys)"))
         }
     }
 }

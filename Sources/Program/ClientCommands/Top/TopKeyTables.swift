@@ -61,7 +61,7 @@ struct TopKeyTables: Codable, SnakeCaseReport {
     }
 
     /// The lines of the tables that have a key, each beginning with its heading.
-    func tables(style: Style) -> [[String]] {
+    func tables(style: Style, withSizes: Bool = true) -> [[String]] {
         func table(_ headers: [String], _ rows: [[String]]) -> [String] {
             TextTable.render(headers, rows, style: style).split(separator: "\n").map(String.init)
         }
@@ -74,7 +74,7 @@ struct TopKeyTables: Codable, SnakeCaseReport {
                 valueText(row.key.bytes),
             ]
         }
-        let sizes = [("BIG KEY", big), ("LONG LIST OR STREAM", long)].map { title, keys in
+        let sizes = (withSizes ? [("BIG KEY", big), ("LONG LIST OR STREAM", long)] : []).map { title, keys in
             let rows = keys.map {
                 [
                     bytesText(Double($0.bytes)), $0.members.map { "\($0)" } ?? "-", $0.type, "\($0.db)",

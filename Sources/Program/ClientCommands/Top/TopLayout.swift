@@ -5,8 +5,9 @@ import SynclineCommandSupport
 struct TopLayout {
     private static let maxHolderCharacters = 24
 
-    let frame: TopFrame
+    var frame: TopFrame
     var sortsByBacklog = false
+    var showsKeys = false
 
     /// Tables give up rows, the longest first, until all of them fit into `height`.
     func lines(height: Int = .max, hint: String = "") -> [Screen.Line] {
@@ -22,9 +23,9 @@ struct TopLayout {
             Screen.Line("\(dateText(frame.timeMs))  ready: \(ready)/\(frame.nodes.count)\(hint)", isBold: true)
         ]
         lines += ([rates] + frame.notes).map { Screen.Line($0) }
-        let tables =
-            [nodes, cache, queues, locks].filter { $0.count > 1 }
-            + (frame.keys?.tables(style: Style(isOn: false)) ?? [])
+        // A screen has no room for all tables.
+        let keys = frame.keys?.tables(style: Style(isOn: false), withSizes: showsKeys || height == .max) ?? []
+        let tables = (showsKeys ? [nodes] : [nodes, cache, queues, locks]).filter { $0.count > 1 } + keys
         var shown = min(height, tables.map(\.count).max() ?? 0)
         while shown > 2, tables.reduce(lines.count, { $0 + min($1.count, shown) + 1 }) > height { shown -= 1 }
         for table in tables {
