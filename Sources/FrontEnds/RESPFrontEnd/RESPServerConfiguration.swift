@@ -52,6 +52,8 @@ package struct RESPServerConfiguration: Sendable {
     package var isSentinelOpen = false
     /// Whether the cluster has reached feature level 7.
     package var isUpgraded: @Sendable () -> Bool = { true }
+    /// Whether the cluster encrypts a prefix that this node's settings lack.
+    package var lacksEncryptedPrefix: @Sendable () -> Bool = { false }
     /// The id of the first connection. Each further one gets the next.
     package var firstClientID: UInt64 = 1
     package var slowLog = SlowLog.disabled

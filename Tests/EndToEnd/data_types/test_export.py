@@ -95,11 +95,17 @@ def test_a_redis_that_cannot_take_the_keys_is_refused(node, real, tmp_path):
 def test_the_backing_redis_is_refused_but_its_keys_can_go_to_another(real, tmp_path):
     with redis_server(tmp_path) as (port, _), Cluster(1, flags=["--shards", 1, "--memory", "redis", "--redis-url",
                                                                f"redis://{HOST}:{port}"]) as cluster:
+        cluster.use_admin_token()
         cluster.start()
         cluster[0].resp().must("SET", "page", 1)
         eventually("the key is written back", lambda: Client(port)("KEYS", "*page*"))
-        assert "is the backing store" in exported(cluster[0], f"redis://{HOST}:{port}", status=1)
-        exported(cluster[0], url(real))
+        admin = {"SYNCLINE_AUTH_TOKEN": cluster.token}
+        assert "is the backing store" in exported(cluster[0], f"redis://{HOST}:{port}", env=admin, status=1)
+        narrow = {"SYNCLINE_AUTH_TOKEN": cluster[0].create_token("narrow", "read cache:app:*", "read node:*")}
+        for words in [], ["--check"]:
+            assert "may not read all keys" in exported(cluster[0], url(real) + "/0", *words, env=narrow, status=1)
+        real.must("SET", "stale", 1)
+        exported(cluster[0], url(real), "--remove-extra", env=admin)
         same(contents(real), {"page": ["string", "1", False]})
 
 

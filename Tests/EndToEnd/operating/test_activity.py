@@ -156,7 +156,8 @@ def test_a_monitor_sees_all_nodes_but_no_secret(cluster):
     token = cluster[0].create_token("watched", "all")
     commands = [("GET", "plain"), ("SET", "plain", b'"\r\n\xff'), ("QUEUE.PUBLISH", "q", "body"), ("AUTH", token),
                 ("MSET", "open", 1, "sealed:a", "s3cret"), ("EVAL", "return 1", 1, "key", "s3cret"), ("ECHO", token),
-                ("SELECT", 3), ("RPUSH", "long", "x" * 200, *range(40))]
+                ("ECHO", cluster.token),
+                ("CACHE.COMMIT", "SET", "sealed:b", "s3cret"), ("SELECT", 3), ("RPUSH", "long", "x" * 200, *range(40))]
     for command in commands:
         client.must(*command)
     seen = [monitor.reply().split(" ", 1)[1] for _ in commands]
@@ -164,9 +165,22 @@ def test_a_monitor_sees_all_nodes_but_no_secret(cluster):
     same(seen[:-1], [f"[0 {sender} {words}" for words in [
         '"GET" "plain"', r'"SET" "plain" "\"\r\n\xff"', '"QUEUE.PUBLISH" "q" "body"', f'"AUTH" {hidden}',
         f'"MSET" "open" {hidden} "sealed:a" {hidden}', f'"EVAL" {hidden} {hidden} "key" {hidden}', f'"ECHO" {hidden}',
-        '"SELECT" "3"']])
+        f'"ECHO" {hidden}', f'"CACHE.COMMIT" {hidden} {hidden} {hidden}', '"SELECT" "3"']])
     assert seen[-1].startswith("[3 ") and '(72 more bytes)"' in seen[-1] and seen[-1].endswith('(11 more arguments)"')
     assert "O" in [row["flags"] for row in listed(client)]
+
+
+def test_a_monitor_sees_no_value_that_is_sent_to_a_node_without_the_encrypted_prefix():
+    with Cluster(3, flags=["--shards", 1]) as cluster:
+        cluster.env["SYNCLINE_CACHE_KEYS_FILE"] = cluster.write("keys", secrets.token_hex(32))
+        for node in cluster[0], cluster[1]:
+            node.flags += ["--cache-sealed", "sealed:"]
+        cluster.start()
+        monitor, client = cluster[0].resp(), cluster[2].resp()
+        eventually("the node knows the prefix", lambda: "KEYMISSING" in str(client("GET", "sealed:a")))
+        monitor.must("MONITOR")
+        refused(client("SET", "sealed:a", "s3cret"), "KEYMISSING")
+        assert monitor.reply().endswith('"SET" "sealed:a" "(redacted)"')
 
 
 def test_redis_py_reads_the_monitor(cluster):

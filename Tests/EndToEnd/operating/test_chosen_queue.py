@@ -94,6 +94,17 @@ def test_a_queue_with_messages_takes_more_only_on_request_and_only_if_they_fit(n
     # A second purge must not make the messages pass for duplicates.
     brought_back(node, "queue", "jobs", file)
     same([message["body"] for message in drained(client)], ["a", "b"])
+    same(brought_back(node, "queue", "jobs", file, status=1)["duplicates"], 2)
+
+
+def test_a_message_that_waits_for_a_retry_stays_first_of_its_key(node, file):
+    client = node.resp()
+    ask(client, "QUEUE.PUBLISH jobs first KEY k|QUEUE.PUBLISH jobs second KEY k")
+    client.must("QUEUE.NACK", "jobs", fields(client.must("QUEUE.RECEIVE", "jobs")[0])["receipt"], "DELAY", 9_000_000)
+    backup(node, file)
+    client.must("QUEUE.PURGE", "jobs")
+    brought_back(node, "queue", "jobs", file)
+    same([message["body"] for message in drained(client)], ["first", "second"])
 
 
 def test_an_interrupted_restore_goes_on_without_storing_a_message_twice(node, file):

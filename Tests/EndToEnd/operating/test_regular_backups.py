@@ -54,6 +54,12 @@ def test_the_newest_stay_and_foreign_files_are_not_touched(node, tmp_path):
     same(backup(node, third["file"], "--verify")["keys"], 1)
 
 
+def test_a_damaged_backup_is_not_among_those_that_are_kept(node, tmp_path):
+    whole, damaged = (backup(node, tmp_path, "--keep", 2)["file"] for _ in range(2))
+    os.truncate(damaged, os.path.getsize(damaged) - 1)
+    same([backup(node, tmp_path, "--keep", 2)["removed"] for _ in range(2)], [[], [whole, damaged]])
+
+
 def test_the_new_backup_stays_although_the_clock_has_gone_back(node, tmp_path):
     os.rename(backup(node, tmp_path, "--keep", 1)["file"], tmp_path / "syncline-20990101T000000.000Z.backup")
     same([backup(node, tmp_path, "--keep", 1)["file"]], stored(tmp_path))
@@ -76,8 +82,9 @@ def test_a_backup_counts_only_after_its_upload(node, tmp_path):
     good = backup(node, folder, "--keep", 1, "--upload", upload, env={"SYNCLINE_AUTH_TOKEN": "unused"})
     same((os.listdir(remote), stored(folder / "pending")), ([os.path.basename(good["file"])], []))
     same(last_backup(node), time_of(good))
-    backup(node, folder, "--keep", 1, "--upload", "false {}", status=1)
-    same(stored(folder), [good["file"]])
+    for upload in "false {}", "false {} | cat", ": > {}", "rm {}":
+        assert "does not count" in backup(node, folder, "--keep", 1, "--upload", upload, status=1)
+        same(stored(folder), [good["file"]])
 
 
 @pytest.mark.parametrize("ending, status", [(signal.SIGTERM, 1), (signal.SIGKILL, -signal.SIGKILL)])

@@ -53,7 +53,7 @@ extension SlowOperation: ReplyFormatted {
         Member("principal", \.principal, "The client's principal. It is null where `address` is, and without a token."),
         Member("trace_id", \.traceID),
         Member("span_id", \.spanID),
-        Member("detail", \.detail, "A script's SHA-1, or the first different commands of an `EXEC`."),
+        Member("detail", \.detail, "A script's SHA-1, or the first commands of an `EXEC`."),
         Member("names", \.names, "The first different keys, queues or locks."),
         Member("more_names", \.moreNames, "The number of further ones."),
     ]

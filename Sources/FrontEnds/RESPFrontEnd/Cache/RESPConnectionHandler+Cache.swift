@@ -92,11 +92,19 @@ extension RESPConnectionHandler {
             if let result = takeRiderResult(of: slot) { return completion(result) }
             if mayLead, replies.hasWaiting { leader.riders = offerRiders(behind: request, in: slot) }
         }
-        cache?.perform(request, as: table[id].name, scripts: host, keepsValues: keepsValues, isUse: isUse(id)) {
+        cache?.perform(
+            request,
+            as: table[id].name,
+            scripts: host,
+            keepsValues: keepsValues,
+            isUse: isUse(id),
+            mayFlush: id.has(.flush)
+        ) {
             outcome in
             leader?.riders = []
             let result = leader == nil ? outcome : self.riders.settle(outcome)
-            self.countWork(in: result)
+            if leader != nil || !id.has(.write) { self.countWork(in: result) }
+            if id.has(.readOnly), let lookups = self.cache?.takeLookups() { self.tally.lookups.add(lookups) }
             self.tracker?.endOwnWrites(request, result)
             self.tracker?.confirmReads(request, result, slot: slot, askedAt: askedAt)
             completion(result)
@@ -110,7 +118,9 @@ extension RESPConnectionHandler {
         let before = writer.buffer.readableBytes
         switch (result, shape) {
         case (_, .catalogued(let id)): write(.cache(result), as: id.operations[0])
-        case (.transacted(let done), _): return write(done.results[0], shape)
+        case (.transacted(let done), _):
+            tally.lookups.add(done.lookups)
+            return write(done.results[0], shape)
         case (.scripted(.error(let line)), _): writeError(line)
         case (.scripted(let reply), _): writer.write(reply)
         default: services.encoder.write(result, shape, to: &writer).map(writeError)
@@ -122,7 +132,9 @@ extension RESPConnectionHandler {
     func write(_ result: CacheResult, _ shape: ReplyShape, to output: inout LongOutput) {
         switch (result, shape) {
         case (_, .catalogued), (.failed, _), (.scripted(.error), _): capture(&output) { write(result, shape) }
-        case (.transacted(let done), _): write(done.results[0], shape, to: &output)
+        case (.transacted(let done), _):
+            tally.lookups.add(done.lookups)
+            write(done.results[0], shape, to: &output)
         case (.scripted(let reply), _): output.write(reply)
         default:
             let error = services.encoder.write(result, shape, into: &output)

@@ -106,7 +106,7 @@ extension RESPConnectionHandler {
         output.countAsked(writer.buffer.writerIndex - start)
         drop(taken, bytes: position, last: .hget)
         replies.skip(taken)
-        tally.lookups.add(KeyLookups(found: taken))
+        tally.lookups.found += taken
         count(.hget, calls: taken, since: input.lastActivity)
     }
 
@@ -188,11 +188,12 @@ extension RESPConnectionHandler {
     /// Does the same for a script that only reads.
     func answerFromLines(_ script: ScriptCall, as id: CommandID) -> Bool {
         guard takesPlainCommands, replies.isEmpty, let host = scriptHost,
-            let (reply, calls) = cache?.runOnLines(script, by: host)
+            let (reply, calls, lookups) = cache?.runOnLines(script, by: host)
         else { return false }
         let start = writer.buffer.writerIndex
         if case .error(let line) = reply { writeError(line) } else { writer.write(reply) }
         gate.meter?.spend(operations: calls)
+        tally.lookups.add(lookups)
         finishWithoutSlot(id, writtenFrom: start)
         return true
     }

@@ -55,15 +55,8 @@ struct CommandTally {
 }
 
 extension RESPConnectionHandler {
-    func flushTally(outputBytes: Int = 0) {
-        if let cache { tally.lookups.add(cache.takeLookups()) }
-        tally.flush(into: services.figures, outputBytes: outputBytes)
-    }
-
     /// Counts what a transaction has done beyond being one command.
     @inline(__always) func countWork(in result: CacheResult) {
-        guard case .transacted(let done) = result else { return }
-        gate.meter?.spend(operations: done.calls)
-        tally.lookups.add(done.lookups)
+        if gate.meter != nil, case .transacted(let done) = result { gate.meter?.spend(operations: done.calls) }
     }
 }

@@ -44,6 +44,8 @@ extension CommandID {
     static let lockWatch = CommandTable.shared.id(of: "LOCK.WATCH")
     static let lockUnwatch = CommandTable.shared.id(of: "LOCK.UNWATCH")
     static let queuePublish = CommandTable.shared.id(of: "QUEUE.PUBLISH")
+    static let queuePurge = CommandTable.shared.id(of: "QUEUE.PURGE")
+    static let queueDelete = CommandTable.shared.id(of: "QUEUE.DELETE")
     static let queueAck = CommandTable.shared.id(of: "QUEUE.ACK")
     static let queueSubscribe = CommandTable.shared.id(of: "QUEUE.SUBSCRIBE")
     static let queueUnsubscribe = CommandTable.shared.id(of: "QUEUE.UNSUBSCRIBE")

@@ -221,7 +221,7 @@ extension RESPConnectionHandler {
     }
 
     private func info(_ command: RESPCommand) -> EventLoopFuture<String>? {
-        flushTally()
+        tally.flush(into: services.figures)
         let wanted = (1..<command.count).map { command.text($0).lowercased() }
         // Only the word itself asks for this section, since the node is no Sentinel to other tools.
         if wanted == ["sentinel"] {

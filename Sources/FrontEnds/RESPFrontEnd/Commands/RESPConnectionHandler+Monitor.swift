@@ -12,15 +12,10 @@ import SynclineServices
 /// Which of a connection's commands somebody looks at.
 struct CommandTap {
     /// Whether all go to `MONITOR`. They then take no direct path.
-    private(set) var isMonitored = false
+    var isMonitored = false
     /// The stride of the sampling of keys.
-    private(set) var stride = 0
+    var stride = 0
     private var state: UInt64 = 0
-
-    @inline(__always) mutating func follow(_ activity: NodeActivity) {
-        isMonitored = activity.commands.isWanted
-        stride = activity.hotKeys.stride
-    }
 
     /// Returns whether the next command is a sample. A count instead of chance could keep step with a client's pattern.
     @inline(__always) mutating func draws() -> Bool { stride != 0 && draw() }
@@ -51,7 +46,7 @@ extension RESPConnectionHandler {
         guard let entry, let now = eventLoop?.now, !keys.isEmpty else { return }
         let name = entry.description.withLock(\.name)
         let user = KeyUser(id: entry.id, address: entry.address, name: name, principal: caller.login.name)
-        services.activity.hotKeys.note(keys, by: user, stride: tap.stride, at: now)
+        hotKeys.note(keys, by: user, stride: tap.stride, at: now)
     }
 
     @inline(never) func show(_ id: CommandID, _ command: RESPCommand, _ arguments: RESPArguments, isSample: Bool) {
@@ -62,20 +57,32 @@ extension RESPConnectionHandler {
             sample(names.filter { $0.count <= CacheLimits.keyBytes }.map { CacheKey($0, in: database) })
         }
         guard tap.isMonitored, id != .monitor, let entry, let now = eventLoop?.now else { return }
-        let isHidden = hasSecrets(id, keys: places.lazy.map { CacheKey(arguments[$0], in: database) })
+        let isHidden = hasSecrets(id, arguments)
         var words = (0..<min(command.count, CommandMonitor.words)).map { place in
             let isShown = !isHidden || place == 0 || places.prefix(CommandMonitor.words).contains(place)
-            return isShown ? arguments[place].quoted : "\"(redacted)\""
+            return isShown && !isToken(arguments[place]) ? arguments[place].quoted : "\"(redacted)\""
         }
         if command.count > words.count { words.append("\"... (\(command.count - words.count) more arguments)\"") }
-        services.activity.commands.append(Self.line(words, in: database, from: entry.address), at: now)
+        commandFeed.append(Self.line(words, in: database, from: entry.address), at: now)
     }
 
-    /// A script may store any of its arguments under an encrypted key that it has not declared.
-    private func hasSecrets(_ id: CommandID, keys: some Sequence<CacheKey>) -> Bool {
+    /// Any word may be a key, as in `CACHE.COMMIT`. A script may store its arguments under keys that it does not name.
+    private func hasSecrets(_ id: CommandID, _ arguments: RESPArguments) -> Bool {
         if id == .auth || id == .hello || id == .sentinel || id.has(.admin) { return true }
-        guard let cache, cache.hasEncryptedPrefixes else { return false }
-        return id.has(.runsScript) || id == .script || keys.contains(where: cache.isEncrypted)
+        guard let cache, id.has(.cache) || id == .script else { return false }
+        if services.configuration.lacksEncryptedPrefix() { return true }
+        guard cache.hasEncryptedPrefixes else { return false }
+        return id.has(.runsScript) || id == .script
+            || (1..<arguments.count).contains {
+                cache.isEncrypted(CacheKey(Array(arguments[$0].prefix(CacheLimits.keyBytes)), in: .zero))
+            }
+    }
+
+    /// A token in the wrong place is a secret too. An admin token can have any form.
+    private func isToken(_ word: UnsafeRawBufferPointer) -> Bool {
+        let head = word.prefix(CommandMonitor.wordBytes)
+        if head.firstRange(of: "syn_".utf8) != nil { return true }
+        return (try? services.authenticator.login(Array(head), as: nil)) != nil
     }
 
     private static func line(_ words: [String], in database: CacheDatabase, from sender: String) -> String {
@@ -121,10 +128,9 @@ extension RESPConnectionHandler {
 }
 
 extension UnsafeRawBufferPointer {
-    /// The word as Redis' `MONITOR` shows it. A token in the wrong place is a secret too.
+    /// The word as Redis' `MONITOR` shows it.
     fileprivate var quoted: String {
         let head = prefix(CommandMonitor.wordBytes)
-        if head.firstRange(of: "syn_".utf8) != nil { return "\"(redacted)\"" }
         var text = "\""
         for byte in head {
             switch Unicode.Scalar(byte) {

@@ -5,18 +5,21 @@ import SynclinePrimitives
 import SynclineRedisCommands
 import SynclineServices
 
-/// The first different commands of a transaction, for the slow log. It needs no allocation.
+/// The first commands of a transaction, for the slow log. It needs no allocation.
 struct CommandNames {
-    private var numbers = SIMD8<UInt16>(repeating: .max)
-    private var count = 0
+    /// Their numbers plus one, in ten bits each, with the last at the end.
+    private var packed: UInt64 = 0
 
     @inline(__always) mutating func add(_ id: CommandID) {
-        guard count < numbers.scalarCount, !any(numbers .== id.number) else { return }
-        numbers[count] = id.number
-        count += 1
+        let next = UInt64(id.number) &+ 1
+        if packed >> 50 == 0, packed & 1_023 != next { packed = packed << 10 | next }
     }
 
-    var text: String { (0..<count).map { CommandTable.shared.commands[Int(numbers[$0])].name }.joined(separator: ",") }
+    var text: String {
+        let numbers = stride(from: 50, through: 0, by: -10).map { Int(packed >> $0 & 1_023) }.filter { $0 > 0 }
+        let different = numbers.enumerated().filter { numbers.firstIndex(of: $1) == $0 }.map(\.element)
+        return different.map { CommandTable.shared.commands[$0 - 1].name }.joined(separator: ",")
+    }
 }
 
 /// A command whose answer is made piece by piece, with the time that it has taken so far.
@@ -45,15 +48,19 @@ extension RESPConnectionHandler {
 
     /// Counts commands whose answers have just been written, and returns the time that is their own.
     @discardableResult
-    @inline(__always) func count(_ id: CommandID, calls: Int, since arrival: NIODeadline, isRefused: Bool = false)
-        -> TimeAmount
-    {
+    func count(
+        _ id: CommandID,
+        of family: CommandFamily = .cache,
+        calls: Int,
+        since arrival: NIODeadline,
+        isRefused: Bool = false
+    ) -> TimeAmount {
         guard calls > 0, let now = eventLoop?.now else { return .zero }
         let start = max(arrival, replies.resumedAt)
         let own = now - max(start, exchange(&times.countedUntil, with: now))
         if !isRefused { tally.count(id, calls: calls, took: own, in: services.figures) }
         services.observer.commandsFinished(
-            table[id].family,
+            family,
             count: calls,
             frontEnd: .resp,
             seconds: Double((now - start).nanoseconds) / 1e9
@@ -61,17 +68,27 @@ extension RESPConnectionHandler {
         return own
     }
 
-    /// Is due when the answer has been written. Only the slow log asks for `request`.
-    func finish(_ slot: Slot, to request: @autoclosure () -> ServiceRequest? = nil) {
-        let isPostponed = output.takePostponement()
+    /// Is due when the answer has been written. Returns the command's time if `charge` has to follow.
+    @discardableResult func finish(_ slot: Slot) -> TimeAmount? {
+        let family = table[slot.id].family
         guard !slot.wasWait else {
             tally.count(slot.id, calls: Int(slot.commands), took: .zero, in: services.figures)
-            return services.observer.waitFinished(table[slot.id].family, frontEnd: .resp)
+            services.observer.waitFinished(family, frontEnd: .resp)
+            output.hasPostponedAnswer = false
+            return nil
         }
-        let took = count(slot.id, calls: Int(slot.commands), since: slot.arrived, isRefused: slot.isRefused)
-        guard isPostponed || took >= slowThreshold else { return }
-        let charge = CommandCharge(id: slot.id, request: request(), names: times.names, took: took)
-        if isPostponed { output.chargeLast(to: charge) } else { logIfSlow(charge) }
+        let took = count(slot.id, of: family, calls: Int(slot.commands), since: slot.arrived, isRefused: slot.isRefused)
+        return output.hasPostponedAnswer || took >= slowThreshold ? took : nil
+    }
+
+    /// Logs a slow command, or leaves that to the last piece of its answer.
+    @inline(never) func charge(_ id: CommandID, for request: ServiceRequest?, took: TimeAmount) {
+        let charge = CommandCharge(id: id, request: request, names: times.names, took: took)
+        if exchange(&output.hasPostponedAnswer, with: false) {
+            output.chargeLast(to: charge)
+        } else {
+            logIfSlow(charge)
+        }
     }
 
     func logIfSlow(_ charge: CommandCharge) {

@@ -11,7 +11,7 @@ struct ConnectionOutput {
     private var isScheduled = false
     private var isFlushScheduled = false
     /// Whether the last output is the answer that has just been written.
-    private var hasPostponedAnswer = false
+    var hasPostponedAnswer = false
     /// The unsent bytes that the client asked for as values or messages, which are no sign of a slow reader.
     private(set) var askedBytes = 0
     /// The bytes that the channel has got since the loop last read its sockets for this connection.
@@ -46,10 +46,6 @@ struct ConnectionOutput {
     mutating func schedule() -> Bool { !exchange(&isScheduled, with: true) }
 
     mutating func beginScheduledTurn() { (isScheduled, turnBytes) = (false, 0) }
-
-    mutating func notePostponement() { hasPostponedAnswer = hasBacklog }
-
-    @inline(__always) mutating func takePostponement() -> Bool { exchange(&hasPostponedAnswer, with: false) }
 
     /// - Precondition: The backlog is not empty.
     mutating func chargeLast(to charge: CommandCharge) { outputs[offset: outputs.count - 1].charge = charge }

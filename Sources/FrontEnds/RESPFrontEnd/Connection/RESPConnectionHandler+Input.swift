@@ -14,7 +14,8 @@ extension RESPConnectionHandler {
     func takeCommands() {
         var hasMore = true
         var began: NIODeadline?
-        tap.follow(services.activity)
+        tap.isMonitored = commandFeed.isWanted
+        tap.stride = hotKeys.stride
         while hasMore, !isClosing, !isPushingBack {
             do throws(RESPError) {
                 while hasMore, !isClosing, !isPushingBack {

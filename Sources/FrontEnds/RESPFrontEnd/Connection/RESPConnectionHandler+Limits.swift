@@ -57,8 +57,9 @@ extension RESPConnectionHandler {
             input.startClock(context?.eventLoop.now ?? input.lastActivity)
         }
         let answered = countCommands()
-        entry?.note(input.lastCommand, at: input.lastActivity)
-        entry?.description.withLock {
+        guard let entry else { return }
+        entry.note(input.lastCommand, at: input.lastActivity)
+        entry.description.withLock {
             $0.commands &+= answered
             $0.watches = watchCount
             $0.queuedCommands = transaction?.commands.count

@@ -60,7 +60,7 @@ extension RESPConnectionHandler {
 
     private func charge(sent bytes: Int) {
         if !pops.isEmpty { pops.send(to: peer) }
-        flushTally(outputBytes: bytes)
+        tally.flush(into: services.figures, outputBytes: bytes)
         guard gate.meter != nil else { return }
         gate.meter?.spend(bytes: bytes)
         charge()
@@ -89,7 +89,7 @@ extension RESPConnectionHandler {
         if writer.buffer.readableBytes > 0 { postpone(LongOutput(takeOutput())) }
         charge(sent: unsent.count)
         postpone(unsent)
-        output.notePostponement()
+        output.hasPostponedAnswer = output.hasBacklog
     }
 
     private func postpone(_ unsent: consuming LongOutput) {
@@ -114,7 +114,7 @@ extension RESPConnectionHandler {
         if piece.readableBytes > 0 {
             context.writeAndFlush(wrapOutboundOut(piece), promise: nil)
         } else if let charge = output.removeFirst() {
-            flushTally()
+            tally.flush(into: services.figures)
             logIfSlow(charge)
         }
         if output.hasBacklog { scheduleBacklog() } else { resumeOutput() }

@@ -39,10 +39,11 @@ extension RESPConnectionHandler {
             }
             guard let reply = replies.dueReply else { break }
             if case .some = reply.cacheResult, !hasRoom() { return }
-            let request = times.suspects.isEmpty ? nil : times.suspects.removeValue(forKey: headNumber)
+            let number = headNumber
             let head = replies.removeFirst()
             self.reply { write(reply) }
-            finish(head, to: request)
+            if let took = finish(head) { charge(head.id, for: times.suspects[number], took: took) }
+            if !times.suspects.isEmpty { times.suspects[number] = nil }
         }
         tracker?.tellDelayed()
     }
@@ -168,7 +169,7 @@ extension RESPConnectionHandler {
             pending = runLocal(slot.id, command)
         default: reply { pending = runLocal(slot.id, command) }
         }
-        guard let pending else { return finish(slot) }
+        guard let pending else { return _ = finish(slot) }
         let number = replies.putBackInFlight(slot)
         pending.assumeIsolated().whenComplete { self.answer(number, SlotReply($0)) }
     }
@@ -196,7 +197,8 @@ extension RESPConnectionHandler {
 
     func start(_ operation: QueueOperation, _ order: Ordering, _ shape: QueueShape) {
         let (number, id) = replies.start(order)
-        let call = caller.perform(operation, as: table[id].name) { result in
+        let mayPurge = id == .queuePurge || id == .queueDelete
+        let call = caller.perform(operation, as: table[id].name, mayPurge: mayPurge) { result in
             self.replies.endGuess(number, at: order.namespace)
             self.answer(number, .queue(result, shape), to: .queue(operation))
         }
@@ -228,7 +230,7 @@ extension RESPConnectionHandler {
         if number == headNumber {
             let slot = replies.removeFirst()
             self.reply { write(reply) }
-            finish(slot, to: request())
+            if let took = finish(slot) { charge(slot.id, for: request(), took: took) }
             tracker?.tellDelayed()
         } else {
             if reply.cacheResult?.weight ?? 0 >= RequestBudget.unit || time(since: arrived) >= slowThreshold {

@@ -33,6 +33,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     let servesAll: Bool
     let slowThreshold: TimeAmount
     let failover: FailoverBoard
+    let hotKeys: HotKeySampler
+    let commandFeed: CommandFeed
     let table = CommandTable.shared
     var context: ChannelHandlerContext?
     /// The context's channel and loop, for which that would go through its pipeline each time.
@@ -108,6 +110,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         self.services = services
         self.caller = caller
         failover = services.configuration.failover
+        hotKeys = services.activity.hotKeys
+        commandFeed = services.activity.commands
         let served = services.configuration.filter.served
         slowThreshold = services.configuration.slowLog.threshold
         servesAll = served == .all
@@ -240,7 +244,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         self.entry = nil
         services.registry.remove(entry)
         services.observer.connectionClosed(.resp)
-        flushTally()
+        tally.flush(into: services.figures)
         countCommands()
         for slot in replies.removeAll() {
             switch slot.state {

@@ -27,13 +27,13 @@ extension Command {
         ) { ParsedCommand(.randomKey($0.database), as: .oneKey) },
         Command(
             "FLUSHDB [ASYNC|SYNC]",
-            flags: [.write, .noMulti],
+            flags: [.write, .noMulti, .flush],
             keys: .keyless,
             does: "Removes every key of the database."
         ) { try $0.flush(by: .clear(DatabaseSet(only: $0.database))) },
         Command(
             "FLUSHALL [ASYNC|SYNC]",
-            flags: [.write, .noMulti],
+            flags: [.write, .noMulti, .flush],
             keys: .keyless,
             does: "Empties all databases that the caller may clear."
         ) { try $0.flush(by: .removeAll) },

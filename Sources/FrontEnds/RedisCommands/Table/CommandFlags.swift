@@ -36,6 +36,8 @@ package struct CommandFlags: OptionSet, Sendable {
     @inlinable package static var runsScript: Self { Self(rawValue: 1 << 16) }
     /// Redis does not have it.
     @inlinable package static var own: Self { Self(rawValue: 1 << 17) }
+    /// It removes all keys of a database.
+    @inlinable package static var flush: Self { Self(rawValue: 1 << 23) }
 
     // MARK: The flags that follow from the rest of a row
 

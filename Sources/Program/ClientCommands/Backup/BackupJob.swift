@@ -33,7 +33,15 @@ struct BackupJob: Sendable {
         _ = try await write(to: folder.pendingPath)
         let (header, totals) = try BackupReader.verify(path: folder.pendingPath)
         try folder.removeEarlierPending(ofCluster: header.clusterID)
-        if let command { try await upload(folder.pendingPath, by: command) }
+        if let command {
+            try await upload(folder.pendingPath, by: command)
+            guard (try? BackupReader.verify(path: folder.pendingPath)) != nil else {
+                throw BackupError(
+                    "the upload has moved or changed the file, so this backup does not count",
+                    "upload with a command that only reads the file"
+                )
+            }
+        }
         var report = BackupReport(header, totals)
         report.removed = try folder.accept(keeping: count, ofCluster: header.clusterID)
         report.file = folder.finalPath
@@ -53,7 +61,9 @@ struct BackupJob: Sendable {
         environment["SYNCLINE_AUTH_TOKEN"] = nil
         // Standard output is the report's. The shell gets the name as an argument, so no part of it is taken for code.
         let script = "exec >&2 </dev/null\n" + command.replacing("{}", with: #""$1""#)
-        let child = try ChildProcess(.init(arguments: ["sh", "-c", script, "sh", file], environment: environment))
+        // Not every sh can be told that a pipe fails with any of its commands.
+        let arguments = ["bash", "-o", "pipefail", "-c", script, "bash", file]
+        let child = try ChildProcess(.init(arguments: arguments, environment: environment))
         let outcome: String
         switch await child.events.first(where: { $0 != .stopped }) {
         case .exited(0): return

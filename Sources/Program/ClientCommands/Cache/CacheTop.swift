@@ -27,7 +27,7 @@ struct CacheTop: AsyncParsableCommand {
             let answer = try await HTTPRequest.send(path, to: http.addresses(connection), timeout: .seconds(10))
             let keys = try ClusterRequests.checked(answer).decoded(TopKeyTables.self)
             let tables = keys.tables(style: Style()).map { $0.joined(separator: "\n") }
-            connection.report(tables.isEmpty ? "There is no key." : tables.joined(separator: "\n\n"), keys)
+            connection.report(tables.isEmpty ? "No key was found." : tables.joined(separator: "\n\n"), keys)
             if let note = keys.note { Console.note(note) }
         }
     }

@@ -37,6 +37,6 @@ enum MemberChecks {
             let next = "Run 'syncline cluster upgrade' to see what the next level waits for."
             findings.append(check.found(.warning, [], message, remedy: next))
         }
-        return findings.or(check.ok("The cluster is at level \(level), no member is down, and no copy is missing."))
+        return findings.or(check.ok("The cluster is at level \(level), and its map marks no member as down."))
     }
 }

@@ -83,7 +83,7 @@ extension CopyCommand {
             redis: RedisAccess(options: options.redis),
             cluster: ClusterAccess(nodes: options.connection.endpoints(serving: .cache, usesKeys: false))
         )
-        if options.removeExtra, !source.databases.keys.contains(where: source.includes) {
+        if options.removeExtra, try await !source.hasKeys() {
             throw UnfitSource(reason: "\(source.name) has no keys, so --remove-extra would remove all; check the URL")
         }
         return options.check

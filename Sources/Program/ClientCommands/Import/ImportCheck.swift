@@ -18,6 +18,7 @@ struct ImportCheck {
             if summary.isHyperLogLog { counter = key }
         }
         report.judgeDatabases(of: source)
+        report.problems += try await source.hiddenKeys()
         if let counter, !source.isExported, !target.has(command: "pfcount") {
             report.problems.append("the Redis has HyperLogLogs, such as \(counter.quoted), which Syncline cannot count")
         }

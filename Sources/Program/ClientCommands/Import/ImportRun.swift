@@ -20,6 +20,7 @@ struct ImportRun {
         let present = try await source.confirmed()
         try await compare(with: present, skipping: refused, into: &report)
         report.judgeDatabases(of: present)
+        report.problems += try await present.hiddenKeys()
         let extra = try await ExtraKeys(source: present, target: target).find()
         report.extra = extra.count
         // After the removal, only a writer can have made more.

@@ -67,6 +67,29 @@ struct ImportSource {
         }
     }
 
+    /// A cluster with a backing Redis does not count its keys.
+    private var mayLackCounts: Bool { isExported && databases.isEmpty }
+
+    /// Returns whether the URL's databases have a key.
+    func hasKeys() async throws -> Bool {
+        var isFound = databases.keys.contains(where: includes)
+        for database in servers[0].databases where mayLackCounts && !isFound && includes(database: database) {
+            try await servers[0].links(database: database).forEachPageOfKeys { _ in isFound = true }
+        }
+        return isFound
+    }
+
+    /// `SCAN` leaves out what the token may not read, and without counts nothing else would show the loss.
+    func hiddenKeys() async throws -> [String] {
+        // No pattern but `*` covers this name.
+        let probe: [UInt8] = [0xFF, 0x00]
+        for database in servers[0].databases where mayLackCounts && includes(database: database) {
+            guard try await unlessRefused({ try await absent(among: [probe], in: database) }) == nil else { continue }
+            return ["the token may not read all keys of database \(database), so some may be left behind"]
+        }
+        return []
+    }
+
     /// Returns the keys of which a server has said that they do not exist.
     func absent(among keys: RedisWords, in database: Int) async throws -> RedisWords {
         guard servers.contains(where: { $0.databases.contains(database) }) else { return keys }

@@ -93,7 +93,9 @@ struct BackupQueue {
         }
         messages += 1
         bytes += stored.storedBytes
-        let delay = view.state == .delayed ? view.due.flatMap(shard.time) : nil
+        // One that waits for a retry holds back its key. As a new message with a delay it would be overtaken.
+        let holdsKey = view.deliveries > 0 && !stored.key.text.isEmpty
+        let delay = view.state == .delayed && !holdsKey ? view.due.flatMap(shard.time) : nil
         return OutgoingMessage(
             body: stored.body,
             key: stored.key.text.isEmpty ? nil : stored.key.text,

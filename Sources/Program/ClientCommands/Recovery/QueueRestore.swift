@@ -50,6 +50,12 @@ struct QueueRestore: QueueSubcommand {
         if whole.hasLabels, before == nil {
             Console.note("warning: the attributes and tags that only SQS has are not restored, so set them again")
         }
+        guard append || report.duplicates == 0 else {
+            throw BackupError(
+                "the queue has dropped \(counted(report.duplicates, "message")) as duplicates of an earlier restore",
+                "to get them again, delete the queue or wait until its dedup window has passed"
+            )
+        }
     }
 
     /// A full queue would drop its own messages, or take only a part.

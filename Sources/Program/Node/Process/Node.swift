@@ -139,6 +139,7 @@ struct Node: Sendable {
         // Chance keeps the ids of all nodes and starts apart without a quorum. JavaScript holds them exactly.
         configuration.firstClientID = .random(in: 1 << 40..<1 << 52)
         configuration.isUpgraded = { [unowned context] in context.isUpgraded }
+        configuration.lacksEncryptedPrefix = { [unowned context] in context.seals.lacksPrefix }
         return RESPServer(
             configuration: configuration,
             identity: ServerIdentity(nodeName: settings.nodeID, version: SynclineVersion.current),

@@ -71,7 +71,7 @@ final class RedisCall {
     }
 
     private func transact(by cache: CacheCaller, host: ScriptHost) {
-        if case .script(let call) = batches[0].request, let (reply, _) = cache.runOnLines(call, by: host) {
+        if case .script(let call) = batches[0].request, let (reply, _, _) = cache.runOnLines(call, by: host) {
             return end(with: .scripted(reply))
         }
         guard case let keys = batches[0].watchedKeys, !keys.isEmpty else {

@@ -66,7 +66,8 @@ extension Simulation {
             end(job, transactions, results[0])
         }
         let request = call.makeRequest()
-        if case .script(let script) = request, let (reply, _) = connection.caller.cache.runOnLines(script, by: host) {
+        if case .script(let script) = request, let (reply, _, _) = connection.caller.cache.runOnLines(script, by: host)
+        {
             probes.hit(.scriptOnLines)
             return answered(.scripted(reply))
         }

@@ -24,7 +24,7 @@ package final class EncryptionWatch: Sendable {
     package var own: [EncryptionClaim] { register.withLock { $0.own } }
     var known: [String] { register.withLock { $0.known } }
 
-    var lacksPrefix: Bool { isLacking.load(ordering: .relaxed) }
+    package var lacksPrefix: Bool { isLacking.load(ordering: .relaxed) }
 
     func refusal(of keys: @autoclosure () -> [CacheKey]) -> CacheFailure? {
         guard lacksPrefix else { return nil }

@@ -27,16 +27,18 @@ package final class CacheCaller {
         isChecked = accessContext.login.kind != .unchecked
     }
 
+    /// - Parameter mayFlush: False spares a front end that knows better the look at the request.
     package func perform(
         _ request: CacheRequest,
         as name: @autoclosure () -> String,
         scripts host: ScriptHost? = nil,
         keepsValues: Bool = true,
         isUse: Bool = true,
+        mayFlush: Bool = true,
         completion: @escaping (CacheResult) -> Void
     ) {
         // The trail names who has flushed, also without tokens.
-        guard isChecked || request.isFlush else {
+        guard isChecked || mayFlush && request.isFlush else {
             return service.perform(
                 request,
                 scripts: host,
@@ -196,8 +198,9 @@ package final class CacheCaller {
     }
 
     /// Runs a script at once if it only reads, and finds all its keys in the node's lines. Otherwise nothing is done.
-    package func runOnLines(_ call: ScriptCall, by host: ScriptHost) -> (reply: ScriptReply, calls: Int)? {
-
+    package func runOnLines(_ call: ScriptCall, by host: ScriptHost) -> (
+        reply: ScriptReply, calls: Int, lookups: KeyLookups
+    )? {
         let login = accessContext.login
         guard !isChecked || !login.ended.isFired && login.may(.someKey(login, in: call.database)) else { return nil }
         guard let program = host.store.reader(for: call), service.budget.hasRoom(for: RequestBudget.unit) else {
@@ -205,8 +208,7 @@ package final class CacheCaller {
         }
         var run = LineRun(port: port, host: host)
         guard let done = run.run(program, call) else { return nil }
-        service.lookups.add(run.lookups)
-        return done
+        return (done.reply, done.calls, run.lookups)
     }
 
     /// Returns the lookups outside transactions since the last call.
@@ -265,7 +267,7 @@ package final class CacheCaller {
 }
 
 extension CacheRequest {
-    fileprivate var isFlush: Bool {
+    @inline(never) fileprivate var isFlush: Bool {
         switch self {
         case .removeAll, .clear: true
         default: false

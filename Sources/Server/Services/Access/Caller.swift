@@ -134,18 +134,18 @@ package final class Caller {
 
     // MARK: Queues
 
+    /// - Parameter mayPurge: False spares a front end that knows better the look at the operation.
     @discardableResult
     package func perform(
         _ operation: QueueOperation,
         as name: @autoclosure () -> String,
+        mayPurge: Bool = true,
         completion: @escaping (QueueResult) -> Void
     ) -> QueueCall {
         if login.kind == .unchecked {
             // The trail names who has removed all messages, also without tokens.
-            switch operation {
-            case .purge, .delete: return attempt(operation, name(), completion)
-            default: return queues.perform(operation, timeout: timeout, completion: completion)
-            }
+            if mayPurge, operation.removesAll { return attempt(operation, name(), completion) }
+            return queues.perform(operation, timeout: timeout, completion: completion)
         }
         let name = name()
         if case .openConsumer(let queue, let open) = operation,
@@ -255,6 +255,15 @@ final class SecondAttempt {
         isCancelled = true
         stop?()
         return stop != nil
+    }
+}
+
+extension QueueOperation {
+    @inline(never) fileprivate var removesAll: Bool {
+        switch self {
+        case .purge, .delete: true
+        default: false
+        }
     }
 }
 

@@ -45,18 +45,16 @@ extension CacheRequest {
 }
 
 /// The keys that reading commands have found and not found, which Redis calls hits and misses.
+@usableFromInline
 package struct KeyLookups: Sendable, Equatable {
-    package private(set) var found = 0
-    package private(set) var absent = 0
+    @usableFromInline package var found = 0
+    @usableFromInline package var absent = 0
 
-    package init(found: Int = 0, absent: Int = 0) {
-        self.found = found
-        self.absent = absent
-    }
+    package init() {}
 
-    @inline(__always) package mutating func count(isFound: Bool) { if isFound { found &+= 1 } else { absent &+= 1 } }
+    @inlinable package mutating func count(isFound: Bool) { if isFound { found &+= 1 } else { absent &+= 1 } }
 
-    @inline(__always) package mutating func add(_ other: KeyLookups) {
+    @inlinable package mutating func add(_ other: KeyLookups) {
         found &+= other.found
         absent &+= other.absent
     }

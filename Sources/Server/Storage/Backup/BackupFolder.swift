@@ -41,7 +41,12 @@ package final class BackupFolder {
     /// even if the clock has gone back.
     package func accept(keeping count: Int, ofCluster cluster: [UInt8]) throws(FileFailure) -> [String] {
         try files.renameDurably(pendingPath, to: finalPath)
-        let surplus = Array(try others(in: path, ofCluster: cluster).dropLast(count - 1))
+        var surplus = try others(in: path, ofCluster: cluster)
+        var kept = 1
+        // A damaged file must not take the place of a whole one.
+        while kept < count, let newest = surplus.popLast() {
+            if (try? BackupReader.verify(path: newest)) != nil { kept += 1 }
+        }
         for old in surplus { try files.remove(old) }
         return surplus
     }
