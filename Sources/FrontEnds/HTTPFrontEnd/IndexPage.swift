@@ -29,7 +29,8 @@ enum IndexPage {
     static func html(_ identity: ServerIdentity?) -> String {
         let node = identity.map { "node <b>\(escape($0.nodeName))</b>" } ?? "a node"
         let rows = HTTPRouteTable.routes.map { route in
-            let isLink = route.method == .get && !route.path.contains("{") && route.path != "/v1/events"
+            let needsArgument = route.path.contains("{") || route.query.contains(where: \.isRequired)
+            let isLink = route.method == .get && !needsArgument && route.path != "/v1/events"
             let path = isLink ? "<a href=\".\(route.path)\">\(route.path)</a>" : route.path
             return "<tr><td>\(route.method.rawValue)</td><td><code>\(path)</code></td></tr>"
         }

@@ -233,7 +233,11 @@ def test_only_what_all_policies_give_up_is_evicted_while_the_nodes_differ():
         client = cluster[0].resp()
         store(client, names("kept:", 100), VALUE)
         store(client, names("lock:", 100), VALUE, "EX", 3600)
-        store(client, names("page:", 2 * ROOM), VALUE, "EX", 3600)
+        # While the policies differ, writes that get a quarter ahead of eviction are refused instead of waiting.
+        pages = names("page:", 2 * ROOM)
+        for first in range(0, len(pages), ROOM // 8):
+            store(client, pages[first:first + ROOM // 8], VALUE, "EX", 3600)
+            eventually("eviction keeps up", lambda: client.must("DBSIZE") <= ROOM)
         has_caught_up(client)
         eventually("a leader complains",
                    lambda: any("the nodes differ in cache-store-policy" in node.log() for node in cluster))

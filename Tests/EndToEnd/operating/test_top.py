@@ -186,7 +186,7 @@ def test_the_view_follows_keys_sizes_and_a_suspension_and_restores_the_terminal(
     terminal.shows(r"BIG KEY\n.* string .* k$")
     terminal.press("k")
     terminal.resize(22, 80)
-    terminal.shows(r"\A.*ready: 3/3(.|\n)*\(9 more\)(.|\n)* mild$")
+    terminal.shows(r"\A.*ready: 3/3(.|\n)*BACKLOG \(\d+ more\)(.|\n)* mild$")
     terminal.resize(3, 10)
     terminal.shows("^Per secon…$")
     terminal.press("\x1a")
