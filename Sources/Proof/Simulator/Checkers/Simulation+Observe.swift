@@ -116,7 +116,8 @@ extension Simulation {
         // A handover to a node with a slow disk may end in an ordinary election.
         if checkers.openHandOvers[shard] == nil, old.hasMissedLeader { probes.hit(.leaderMissed) }
         // Nor has it ended if the voters must time out before they can hear of the winner.
-        if network.weather.extraDelay * 2 < swarm.electionMin { checkers.openHandOvers[shard] = nil }
+        let isLate = network.lastDelayed.map { $0.by * 2 >= swarm.electionMin && now < $0.arrival + swarm.electionMax }
+        if isLate != true { checkers.openHandOvers[shard] = nil }
         violations.expect(
             probes[.leaderMissed] <= swarm.maxElections,
             .liveness,

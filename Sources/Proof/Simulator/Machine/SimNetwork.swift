@@ -42,6 +42,9 @@ struct SimNetwork {
         var extraDelay: Interval = .zero
     }
 
+    /// The last message that the weather has delayed. It may still be on its way when the delay has ended.
+    private(set) var lastDelayed: (by: Interval, arrival: WorldTime)?
+
     enum Passage {
         /// Arrives then.
         case arrives(WorldTime)
@@ -125,6 +128,7 @@ struct SimNetwork {
         }
         if weather.loss > 0 && random.chance(weather.loss, in: 10_000) { return .none }
         let arrival = now + random.interval(from: latencyMin, to: latencyMax) + weather.extraDelay
+        if weather.extraDelay > .zero { lastDelayed = (weather.extraDelay, arrival) }
         if weather.reordering > 0 && random.chance(weather.reordering, in: 10_000) {
             return .arrives(arrival + random.interval(from: .zero, to: .milliseconds(80)))
         }
