@@ -183,6 +183,17 @@ def test_a_monitor_sees_no_value_that_is_sent_to_a_node_without_the_encrypted_pr
         assert monitor.reply().endswith('"SET" "sealed:a" "(redacted)"')
 
 
+def test_a_monitor_sees_no_part_of_a_long_admin_token():
+    with Cluster(1, flags=["--shards", 1]) as cluster:
+        cluster.token = secrets.token_hex(100)
+        cluster.env["SYNCLINE_ADMIN_TOKEN_FILE"] = cluster.write("admin-token", cluster.token)
+        cluster.start()
+        monitor, client = cluster[0].resp(), cluster[0].resp()
+        monitor.must("MONITOR")
+        client.must("ECHO", cluster.token)
+        assert monitor.reply().endswith('"ECHO" "(redacted)"')
+
+
 def test_redis_py_reads_the_monitor(cluster):
     with cluster[2].redis().monitor() as monitor:
         cluster[0].resp().must("SET", "k", "two words")

@@ -118,9 +118,7 @@ extension RESPConnectionHandler {
         let before = writer.buffer.readableBytes
         switch (result, shape) {
         case (_, .catalogued(let id)): write(.cache(result), as: id.operations[0])
-        case (.transacted(let done), _):
-            tally.lookups.add(done.lookups)
-            return write(done.results[0], shape)
+        case (.transacted(let done), _): return write(done.results[0], shape)
         case (.scripted(.error(let line)), _): writeError(line)
         case (.scripted(let reply), _): writer.write(reply)
         default: services.encoder.write(result, shape, to: &writer).map(writeError)
@@ -132,9 +130,7 @@ extension RESPConnectionHandler {
     func write(_ result: CacheResult, _ shape: ReplyShape, to output: inout LongOutput) {
         switch (result, shape) {
         case (_, .catalogued), (.failed, _), (.scripted(.error), _): capture(&output) { write(result, shape) }
-        case (.transacted(let done), _):
-            tally.lookups.add(done.lookups)
-            write(done.results[0], shape, to: &output)
+        case (.transacted(let done), _): write(done.results[0], shape, to: &output)
         case (.scripted(let reply), _): output.write(reply)
         default:
             let error = services.encoder.write(result, shape, into: &output)

@@ -57,6 +57,8 @@ struct CommandTally {
 extension RESPConnectionHandler {
     /// Counts what a transaction has done beyond being one command.
     @inline(__always) func countWork(in result: CacheResult) {
-        if gate.meter != nil, case .transacted(let done) = result { gate.meter?.spend(operations: done.calls) }
+        guard case .transacted(let done) = result else { return }
+        gate.meter?.spend(operations: done.calls)
+        tally.lookups.add(done.lookups)
     }
 }

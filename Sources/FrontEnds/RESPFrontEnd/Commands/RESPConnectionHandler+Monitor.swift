@@ -33,6 +33,8 @@ final class CommandMonitor {
     /// The most words of a command that are shown, and the most bytes of each.
     static let words = 32
     static let wordBytes = 128
+    /// The most bytes of a word that are compared with the tokens.
+    static let tokenBytes = 4_096
 
     var positions: [String: UInt64] = [:]
 }
@@ -80,9 +82,8 @@ extension RESPConnectionHandler {
 
     /// A token in the wrong place is a secret too. An admin token can have any form.
     private func isToken(_ word: UnsafeRawBufferPointer) -> Bool {
-        let head = word.prefix(CommandMonitor.wordBytes)
-        if head.firstRange(of: "syn_".utf8) != nil { return true }
-        return (try? services.authenticator.login(Array(head), as: nil)) != nil
+        if word.prefix(CommandMonitor.wordBytes).firstRange(of: "syn_".utf8) != nil { return true }
+        return (try? services.authenticator.login(Array(word.prefix(CommandMonitor.tokenBytes)), as: nil)) != nil
     }
 
     private static func line(_ words: [String], in database: CacheDatabase, from sender: String) -> String {

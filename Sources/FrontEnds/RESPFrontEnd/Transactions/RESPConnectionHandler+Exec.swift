@@ -42,7 +42,6 @@ extension RESPConnectionHandler {
             switch withExtendedLifetime(queued, { result }) {
             case .transacted(let done):
                 execution.popped = result.poppedInTransaction
-                self.tally.lookups.add(done.lookups)
                 self.gather(execution, done.results, to: request)
             case .checkFailed: self.answer(number, .written(self.nilArray), to: .cache(request))
             default: self.answer(number, .cache(result, .plain), to: .cache(request))

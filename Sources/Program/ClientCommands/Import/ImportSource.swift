@@ -85,7 +85,8 @@ struct ImportSource {
         let probe: [UInt8] = [0xFF, 0x00]
         for database in servers[0].databases where mayLackCounts && includes(database: database) {
             guard try await unlessRefused({ try await absent(among: [probe], in: database) }) == nil else { continue }
-            return ["the token may not read all keys of database \(database), so some may be left behind"]
+            let remedy = "grant it read cache:* and read cache/*:*, or name one database in the URL"
+            return ["the token may not read all keys of database \(database), so some may be left behind; \(remedy)"]
         }
         return []
     }
