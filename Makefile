@@ -32,9 +32,9 @@ LIBRARY_RUN := $(ON_HARNESS) .build-tools/libraries/bin/python -B -m benchmarks.
 LIBRARY_PARTS := libraries frameworks languages
 SOME_TESTS := SYNCLINE_TIER=$${SYNCLINE_TIER:-slow} scripts/swift.sh debug test --skip-build --filter
 CLUSTER_TEST := SYNCLINE_BINARY="$$(realpath "$(BINARY)")" $(SOME_TESTS)
-DAILY := build|run|cluster|test|test-slow|test-deep|check|test-one|core|format|docs|help-all
+DAILY := build|run|cluster|test|test-slow|test-deep|check|test-one|core|format|docs|release|help-all
 
-.PHONY: help help-all tools test-build
+.PHONY: help help-all tools test-build clean-commit
 
 help:
 	@$(MAKE) help-all | grep -E '^  make ($(DAILY)) '
@@ -46,8 +46,12 @@ test-build:
 	@scripts/setup.sh quick
 	@scripts/swift.sh debug build --build-tests
 
+clean-commit:
+	@changes=$$(git status --short --untracked-files=normal); [ -z "$$changes" ] \
+		|| { printf 'A release is made from a clean commit. Commit or remove these changes:\n%s\n' "$$changes" >&2; exit 1; }
+
 ##@ Build and run
-.PHONY: build run cluster package clean
+.PHONY: build run cluster package release clean
 
 build: tools ## Build the program, .build/release/syncline.
 	@scripts/swift.sh release build --product syncline
@@ -61,6 +65,11 @@ cluster: build ## Run three nodes on this machine until Ctrl-C, with their data 
 package: $(BUILT) ## Write a .deb and a tarball to .build-package/dist (PROGRAM=path skips the build).
 	@scripts/setup.sh package
 	@deploy/package/build.sh "$(BINARY)" .build-package/dist
+
+release: clean-commit $(BUILT) ## Write the packages, wheels and chart of a clean commit to .build-package/release.
+	@scripts/setup.sh release
+	@rm -rf .build-package/release
+	@deploy/package/build.sh "$(BINARY)" .build-package/release wheels tarball deb chart dependencies
 
 clean: ## Remove everything that was built.
 	@rm -rf .build .build-{core,planted,coverage,fuzz,logs,tools,docker,package,old}
@@ -166,18 +175,19 @@ s3-run: $(BUILT) ## Upload backups to an S3 server on loopback with rclone, brea
 .PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures lock-figures
 .PHONY: memory-figures fifo-figures collection-figures size-figures layout-figures
 
-bench: build ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
+bench: $(BUILT) ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
 ifeq ($(BENCH),all)
-	@python3 -B -m benchmarks.compare $(ARGS)
+	@scripts/setup.sh peers
+	@SYNCLINE_BINARY="$(BINARY)" python3 -B -m benchmarks.compare $(ARGS)
 else
-	@scripts/cluster.sh .build/release/syncline bench $(BENCH) $(ARGS)
+	@SYNCLINE_BINARY="$(BINARY)" scripts/cluster.sh "$(BINARY)" bench $(BENCH) $(ARGS)
 endif
 
 bench-stages: $(BUILT) ## Count the instructions, retains and mallocs of an operation (ARGS=--write sets the baseline).
 	@scripts/setup.sh test
 	@python3 -B -m benchmarks.stages --nodes "$(BINARY)" $(ARGS)
 
-stall-figures: $(BUILT) ## Measure how long the largest requests keep a loop from its sockets, and fail above 1 s.
+stall-figures: $(BUILT) ## Measure how long the largest requests keep a loop from its sockets.
 	@scripts/setup.sh python
 	@$(RUN).stall_run $(ARGS)
 

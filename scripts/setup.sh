@@ -82,6 +82,11 @@ from_conda_forge() {
 
 helm_program() { command -v helm >/dev/null || from_conda_forge .build-tools/helm kubernetes-helm; }
 
+release_tools() {
+    ensure strip:binutils python3:python3
+    packages_into .build-tools/release deploy/package/requirements.txt "$(cat deploy/package/requirements.txt)"
+}
+
 # Debian's package is only unpacked, because installing it would start a server.
 prometheus_programs() (
     command -v prometheus >/dev/null && command -v promtool >/dev/null && return
@@ -164,6 +169,9 @@ case ${1:-build} in
         ensure haproxy:haproxy
         [ -e /usr/lib/nginx/modules/ngx_stream_module.so ] || install nginx-light libnginx-mod-stream
         helm_program || skipped "helm is missing, and could not be installed with micromamba."
+        command -v actionlint >/dev/null || from_conda_forge .build-tools/actionlint actionlint \
+            || skipped "actionlint is missing, and could not be installed with micromamba."
+        release_tools
         prometheus_programs || skipped "prometheus and promtool are missing, and could not be downloaded."
         # Ubuntu has Chromium only as a snap, so the dashboard's test is skipped there unless you install it.
         if grep -qsx ID=debian /etc/os-release; then ensure chromium:chromium; fi
@@ -174,6 +182,17 @@ case ${1:-build} in
         from_conda_forge .build-tools/s3 rclone seaweedfs || fail "rclone and SeaweedFS need micromamba to be installed"
         ;;
     package) ensure strip:binutils dpkg-shlibdeps:dpkg-dev ;;
+    release)
+        ensure dpkg-shlibdeps:dpkg-dev
+        release_tools
+        helm_program || fail "A release needs helm. Install it, or micromamba, with which this script installs it."
+        ;;
+    peers)
+        from_conda_forge .build-tools/peers etcd valkey-server \
+            || skipped "etcd and Valkey could not be installed with micromamba."
+        from_conda_forge .build-tools/rabbitmq rabbitmq-server \
+            || skipped "RabbitMQ could not be installed with micromamba."
+        ;;
     package-test)
         ensure strip:binutils dpkg-shlibdeps:dpkg-dev debootstrap:debootstrap systemd-nspawn:systemd-container pgrep:procps
         ensure lintian:lintian ip:iproute2
@@ -186,6 +205,6 @@ case ${1:-build} in
         ;;
     *)
         fail "usage: setup.sh PURPOSE, which is build, checks, lint, quick, python, redis, frameworks, libraries," \
-            "languages, applications, sqs, wrk, valkey, s3, test, package, package-test or chart-test"
+            "languages, applications, sqs, wrk, valkey, s3, peers, test, package, release, package-test or chart-test"
         ;;
 esac

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# build.sh PROGRAM FOLDER writes a .deb, a tarball and their checksums into the folder.
+# build.sh PROGRAM FOLDER [PART …] writes packages and their checksums into the folder. The parts are tarball and deb,
+# which are the default, and wheels, chart and dependencies, which need the tools of `scripts/setup.sh release`.
 #
 # REVISION is the .deb's revision, DEBFULLNAME and DEBEMAIL name its maintainer, and SOURCE_DATE_EPOCH dates all files.
 set -euo pipefail
@@ -10,11 +11,14 @@ export LC_ALL=C
 
 fail() { printf 'package: %s\n' "$*" >&2; exit 1; }
 
-[ $# = 2 ] || fail "usage: build.sh PROGRAM FOLDER"
+[ $# -ge 2 ] || fail "usage: build.sh PROGRAM FOLDER [tarball] [deb] [wheels] [chart] [dependencies]"
 [ -f "$1" ] && [ -x "$1" ] || fail "$1 is not a program."
 program=$(realpath "$1")
 out=$(realpath -m "$2")
+parts=("${@:3}")
 cd "$(dirname "$0")/../.."
+PATH=$PATH:$PWD/.build-tools/helm/bin
+python=$PWD/.build-tools/release/bin/python
 version=$("$program" version | sed -n 's/^syncline //p')
 [ -n "$version" ] || fail "$program is not Syncline."
 [[ $(objdump -p "$program" | grep NEEDED) != *libswift* ]] || fail "$program needs Swift's shared libraries."
@@ -26,7 +30,7 @@ trap 'rm -rf "$stage"' EXIT
 # put FILE writes standard input to the file.
 put() { mkdir -p "$(dirname "$1")" && cat >"$1"; }
 
-# shared_files PREFIX writes what both packages have.
+# shared_files PREFIX writes what the .deb and the tarball have in common.
 shared_files() {
     local doc=$1/share/doc/syncline
     install -D "$program" "$1/bin/syncline"
@@ -79,7 +83,7 @@ deb() {
     local release=$version-${REVISION:-1}
     local maintainer="${DEBFULLNAME:-The Syncline authors} <${DEBEMAIL:-syncline@example.invalid}>"
     install -D -t "$root/DEBIAN" deploy/package/debian/*
-    mv "$stage/shared" "$root/usr"
+    cp -a "$stage/shared" "$root/usr"
     mv "$root"/usr/share/zsh/{site-functions,vendor-completions}
     debian_documents "$root/usr/share/doc/syncline" "$release" "$maintainer"
     install -D -m 0644 -t "$root/usr/lib/systemd/system" "${units[@]}"
@@ -107,9 +111,61 @@ END
     dpkg-deb --root-owner-group -Zgzip -z6 --build "$root" "$stage/out" >/dev/null
 }
 
+# The client's wheel has the name syncline, and both must fit into one environment.
+program_wheel() {
+    local name=syncline_server-$version root=$stage/wheel
+    deploy/package/portable.sh "$program"
+    install -D -t "$root/$name.data/scripts" "$stage/shared/bin/syncline"
+    put "$root/$name.dist-info/licenses/LICENSE" <LICENSE
+    put "$root/$name.dist-info/licenses/NOTICE" <"$stage/shared/share/doc/syncline/copyright"
+    cat >"$root/$name.dist-info/METADATA" <<END
+Metadata-Version: 2.4
+Name: syncline-server
+Version: $version
+Summary: Replicated server for locks, work queues and a coherent cache, with its command line
+License-File: LICENSE
+License-File: NOTICE
+END
+    cat >"$root/$name.dist-info/WHEEL" <<END
+Wheel-Version: 1.0
+Generator: deploy/package/build.sh
+Root-Is-Purelib: false
+Tag: py3-none-manylinux_2_34_$(uname -m)
+END
+    "$python" -m wheel pack --dest-dir "$stage/out" "$root" >/dev/null
+}
+
+wheels() {
+    program_wheel
+    "$python" -m pip wheel --quiet --disable-pip-version-check --no-index --no-build-isolation --no-deps \
+        --wheel-dir "$stage/out" ./clients/python
+    [ -f "$stage/out/syncline-$version-py3-none-any.whl" ] || fail "The Python client is not of version $version."
+}
+
+chart() {
+    # Helm stores the files' times.
+    cp -r deploy/kubernetes "$stage/chart"
+    find "$stage/chart" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
+    helm package --destination "$stage/out" "$stage/chart" >/dev/null
+    [ -f "$stage/out/syncline-$version.tgz" ] || fail "The chart is not of version $version."
+}
+
+dependencies() {
+    "$python" -B deploy/package/dependencies.py >"$stage/out/syncline-$version-linux-$(uname -m)-dependencies.txt"
+}
+
+if [ ${#parts[@]} = 0 ]; then
+    parts=(tarball)
+    command -v dpkg-shlibdeps >/dev/null && parts+=(deb) || echo "package: dpkg-dev is missing, so no .deb is made." >&2
+fi
+mkdir "$stage/out"
 shared_files "$stage/shared"
-tarball
-if command -v dpkg-shlibdeps >/dev/null; then deb; else echo "package: dpkg-dev is missing, so no .deb is made." >&2; fi
+for part in "${parts[@]}"; do
+    case $part in
+        tarball | deb | wheels | chart | dependencies) "$part" ;;
+        *) fail "There is no part $part." ;;
+    esac
+done
 cd "$stage/out"
 sha256sum syncline* >SHA256SUMS
 install -D -m 0644 -t "$out" ./*
