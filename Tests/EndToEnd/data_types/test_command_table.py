@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A running node's commands are those of the reference, and differ from Redis' only as this file lists."""
 
+import fnmatch
 import re
 
 from harness import ROOT, Refusal, same
@@ -11,9 +12,6 @@ from support.cache import refused
 CONTAINERS = {"client": "id", "cluster": "info", "command": "count", "config": "get save", "latency": "latest",
               "memory": "usage a", "object": "encoding a", "pubsub": "numpat", "script": "kill", "sentinel": "masters",
               "slowlog": "len", "xgroup": "destroy a g", "xinfo": "stream a"}
-NOT_IN_MULTI = {"auth", "flushall", "flushdb", "hello", "psubscribe", "punsubscribe", "subscribe", "unsubscribe",
-                "ssubscribe", "sunsubscribe", "monitor"}
-NOT_IN_SCRIPTS = {"cluster", "command", "flushall", "flushdb", "slowlog"}
 # A Redis without cluster mode answers ERR to these too.
 OF_CLUSTER_MODE = {"asking", "readonly", "readwrite"}
 # The ranks have an option since Redis 7.2.
@@ -29,6 +27,15 @@ def table(client):
 def shortest(row):
     """Returns as few words as the command takes."""
     return [row[0], *CONTAINERS.get(row[0], "1 " * (abs(row[1]) - 1)).split()]
+
+
+def listed_as_refused(names, place, code):
+    """Returns those of the names that the manual's table says are refused in that place with that error."""
+    page = (ROOT / "docs/TRANSACTIONS.md").read_text()
+    rows = re.findall(rf"^\| (?:{place}|Both) \| (.*) \| `{code}` \|$", page, re.M)
+    matches = {pattern: fnmatch.filter(names, pattern.lower()) for pattern in re.findall(r"`(.+?)`", "".join(rows))}
+    assert all(matches.values()), matches
+    return set().union(*matches.values())
 
 
 def test_the_reference_lists_exactly_the_commands_of_a_node(node):
@@ -69,9 +76,9 @@ def test_the_manual_names_what_only_redis_has(node, real):
     assert {name.lower() for name in listed} == table(real).keys() - table(node.resp()).keys() - OF_CLUSTER_MODE
 
 
-def test_multi_and_scripts_take_what_they_take_in_redis(node, real):
-    theirs, in_multi, in_scripts = table(real), set(), set()
-    for name, row in table(node.resp()).items():
+def test_the_manual_names_what_only_redis_takes_in_multi_and_scripts(node, real):
+    ours, theirs, in_multi, in_scripts = table(node.resp()), table(real), set(), set()
+    for name, row in ours.items():
         client = node.resp()
         called = str(client("EVAL", CALL, 0, *shortest(row)))
         assert ("not allowed from script" in called) == ("noscript" in row[2]), name
@@ -87,7 +94,22 @@ def test_multi_and_scripts_take_what_they_take_in_redis(node, real):
         if isinstance(queued := client(*shortest(row)), Refusal):
             refused(queued, "UNSUPPORTED")
             in_multi.add(name)
-    assert (in_multi, in_scripts) == (NOT_IN_MULTI, NOT_IN_SCRIPTS)
+    assert in_multi == listed_as_refused(ours, "`MULTI`", "UNSUPPORTED")
+    assert in_scripts == listed_as_refused(ours, "Scripts", "UNSUPPORTED")
+
+
+def test_the_manual_names_the_own_commands_that_multi_and_scripts_refuse(node, real):
+    ours, in_multi, in_scripts = table(node.resp()), set(), set()
+    for name in ours.keys() - table(real).keys():
+        client = node.resp()
+        if str(client("EVAL", CALL, 0, *shortest(ours[name]))).startswith("ERR This Redis command is not allowed"):
+            in_scripts.add(name)
+        client.must("MULTI")
+        if isinstance(queued := client(*shortest(ours[name])), Refusal):
+            refused(queued, "ERR")
+            in_multi.add(name)
+    assert in_multi == listed_as_refused(ours, "`MULTI`", "ERR")
+    assert in_scripts == listed_as_refused(ours, "Scripts", "ERR")
 
 
 def test_a_wrong_subcommand_aborts_a_transaction_as_in_redis(node, real):
