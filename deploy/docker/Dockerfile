@@ -2,6 +2,7 @@
 #
 # docker build -f deploy/docker/Dockerfile -t syncline .        (from the top folder of the source)
 #
+# This needs BuildKit, the default since Docker 23. With an older Docker, set DOCKER_BUILDKIT=1.
 # You can replace both base images with equivalent ones, as deploy/docker/test.sh does when it reaches no registry.
 ARG BUILD_IMAGE=swift:6.3-bookworm
 ARG RUNTIME_IMAGE=debian:bookworm-slim
@@ -50,9 +51,10 @@ CMD ["node"]
 FROM ${BUILD_IMAGE} AS build
 WORKDIR /source
 
-# The packages come first because they rarely change, so this layer is usually taken from the cache.
+# The cache mount keeps SwiftPM's folder between builds, so only the modules that a change affects are compiled again.
+# A layer would not do, because SwiftPM compares exact file times and cannot build the dependencies alone.
 COPY Package.swift ./
-RUN swift package resolve
+RUN --mount=type=cache,id=syncline-build,target=/source/.build,sharing=locked swift package resolve
 
 COPY Sources ./Sources
 # The tests and the example are not built, but the manifest names them and the package manager wants to see them.
@@ -60,12 +62,13 @@ COPY Tests ./Tests
 COPY examples/swift/Sources ./examples/swift/Sources
 # This is the recipe of `make build`, so the image holds the program that the tests have run.
 COPY scripts/swift.sh scripts/clang.sh ./scripts/
-RUN scripts/swift.sh release build --product syncline \
-    && install -D -m 0755 "$(scripts/swift.sh release build --show-bin-path)/syncline" /out/syncline \
-    && strip /out/syncline
 COPY LICENSE ./
 COPY deploy/package/licences.sh ./deploy/package/
-RUN deploy/package/licences.sh >/out/copyright
+RUN --mount=type=cache,id=syncline-build,target=/source/.build,sharing=locked \
+    scripts/swift.sh release build --product syncline \
+    && install -D -m 0755 "$(scripts/swift.sh release build --show-bin-path)/syncline" /out/syncline \
+    && strip /out/syncline \
+    && deploy/package/licences.sh >/out/copyright
 
 # ── the image ────────────────────────────────────────────────────────────────────────────────────────────────────
 FROM base AS node

@@ -3,6 +3,9 @@
 #
 # The scripts of this folder share these functions.
 
+# The Dockerfile needs BuildKit, which Docker before 23 uses only when it is asked to.
+export DOCKER_BUILDKIT=1
+
 fail() { printf '%s: %s\n' "${0##*/}" "$*" >&2; exit 1; }
 
 # usage STATUS: prints the comment at the top of the script, which must be in the working directory, and exits.

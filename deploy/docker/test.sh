@@ -4,7 +4,7 @@
 # This tries the images, Compose files and scripts on a real engine, which it starts if none runs. It works in a copy of
 # the source, so it leaves your .env, secrets and cluster alone.
 #
-#   deploy/docker/test.sh [--keep] [basic] [stack] [growth] [components] [scale]
+#   deploy/docker/test.sh [--keep] [basic] [stack] [growth] [components] [scale] [rebuild]
 #
 #   SYNCLINE_DOCKER_BINARY=path   The images get this program instead of compiling one. Link it with
 #                                 --static-swift-stdlib.
@@ -23,11 +23,11 @@ KEEP=false PARTS=() NOTES=() ENGINE=''
 for argument in "$@"; do
     case $argument in
         --keep) KEEP=true ;;
-        basic | stack | growth | components | scale) PARTS+=("$argument") ;;
+        basic | stack | growth | components | scale | rebuild) PARTS+=("$argument") ;;
         *) usage 64 ;;
     esac
 done
-[ ${#PARTS[@]} -gt 0 ] || PARTS=(basic stack growth components scale)
+[ ${#PARTS[@]} -gt 0 ] || PARTS=(basic stack growth components scale rebuild)
 STATE=$(realpath ../..)/.build-docker
 WORK=$(mktemp -d /tmp/syncline-docker.XXXXXX)
 unset COMPOSE_FILE COMPOSE_PROFILES SYNCLINE_SECRETS
@@ -62,8 +62,11 @@ if ! docker info >/dev/null 2>&1; then
     start_engine
 fi
 docker version --format "client {{.Client.Version}}, engine {{.Server.Version}}, Compose $(compose version --short)"
-# Without the buildx plug-in the client can only use the older builder.
-docker buildx version >/dev/null 2>&1 || export DOCKER_BUILDKIT=0
+# Since version 23 the client needs the plug-in buildx for BuildKit. The older client of Debian 12 does not.
+if ! docker buildx version &>/dev/null && [ -x /usr/bin/docker ]; then
+    mkdir "$WORK/bin" && ln -s /usr/bin/docker "$WORK/bin"
+    PATH=$WORK/bin:$PATH
+fi
 git -C ../.. ls-files -z --cached --others --exclude-standard | tar -C ../.. -c --null --ignore-failed-read -T - \
     | tar -C "$WORK/source" -x
 cd "$WORK/source/deploy/docker"
@@ -86,7 +89,7 @@ for part in "${PARTS[@]}"; do
     . "test/$part.sh"
 done
 
-# The older builder leaves each stage of each build behind, gigabytes in all.
+# Each build leaves the image that it replaces behind.
 if [ -n "$ENGINE" ]; then docker image prune -f >/dev/null; fi
 step "docker-test: passed"
 printf '%s\n' "${NOTES[@]}"

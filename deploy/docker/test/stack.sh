@@ -97,6 +97,15 @@ up --force-recreate tokens prometheus locust
 refused 401 api 0 old /v1/cache/load.key
 quietly api 0 locust /v1/cache/load.key -X PUT -d value
 
+step "the service backup takes a backup, and stops when it is asked to"
+sed -i 's/^COMPOSE_PROFILES=/&backup,/' .env
+quietly compose up --detach backup
+eventually 60 "a whole backup is in the volume" docker exec "$(container backup)" \
+    sh -c 'syncline backup --verify /var/lib/syncline/syncline-*.backup'
+quietly compose stop backup
+[ "$(docker inspect -f '{{.State.ExitCode}}' "$(container backup)")" = 0 ] || fail "The service had to be killed."
+quietly compose up --detach backup
+
 step "the scan finds nothing"
 scan
 quietly every_container '.HostConfig.Memory > 0 and .RestartCount == 0'
