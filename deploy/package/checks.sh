@@ -42,7 +42,7 @@ grep -q -- --client-port /tmp/manual
 for name in swift-{nio-ssl,crypto,certificates,asn1}/NOTICE CNIOLLHTTP "OpenSSL Project" Dispatch; do
     grep -q "$name" /usr/share/doc/syncline/NOTICE
 done
-[[ $(dpkg-query --show --showformat '${Depends}' syncline) = *ca-certificates* ]]
+[[ $(dpkg-query --show --showformat '${Depends}' syncline) = *"libc6 (>= 2.34)"*ca-certificates* ]]
 (cd /usr/share/doc/syncline && sed -nE 's/.*!\[.*\]\((.*)\).*/\1/p' ./*.md | xargs stat >/dev/null)
 for script in bash-completion/completions/syncline zsh/vendor-completions/_syncline fish/vendor_completions.d/syncline.fish; do
     grep -q -- --query "/usr/share/$script"
@@ -62,6 +62,17 @@ same "$(systemd-analyze verify syncline-backup.timer syncline-backup.service 2>&
 example timer
 syncline backup --verify /var/lib/syncline-backups/syncline-*.backup >/dev/null
 [[ $(syncline doctor) = *"The last backup is"* ]]
+
+step "the timer is set, and starts that service"
+[[ $(TZ=UTC systemctl show --value --property NextElapseUSecRealtime syncline-backup.timer) = *" 03:"* ]]
+rm /var/lib/syncline-backups/syncline-*.backup
+mkdir /run/systemd/system/syncline-backup.timer.d
+printf '[Timer]\nOnActiveSec=1\nAccuracySec=1ms\nRandomizedDelaySec=0\n' \
+    >/run/systemd/system/syncline-backup.timer.d/soon.conf
+systemctl daemon-reload
+systemctl restart syncline-backup.timer
+eventually bash -c 'syncline backup --verify /var/lib/syncline-backups/syncline-*.backup'
+systemctl revert --quiet syncline-backup.timer
 
 step "an upgrade keeps the settings, the data and the running node"
 echo "max.clients = 500" >>/etc/syncline/node.conf
