@@ -12,6 +12,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+from .delay import delay
 from .loads import LOADS, Load
 from .measure import Generator, wait_until_idle
 from .report import report, text_table
@@ -20,11 +21,12 @@ from .servers.base import BenchError, Server
 from .servers.etcd import Etcd
 from .servers.nats import NATS
 from .servers.rabbitmq import RabbitMQ
-from .servers.resp import Floor, OldSyncline, Redis, Syncline
+from .servers.resp import Floor, OldSyncline, Redis, Syncline, Valkey
 
-PEERS = {peer.name.lower(): peer for peer in (Floor, Etcd, NATS, RabbitMQ, Redis)}
+PEERS = {peer.name.lower(): peer for peer in (Floor, Etcd, NATS, RabbitMQ, Valkey, Redis)}
 FAILURES = (BenchError, OSError, subprocess.SubprocessError)
 LONGEST_SECONDS = 600
+LONGEST_DELAY_MS = 50
 
 
 def parse_options() -> argparse.Namespace:
@@ -34,6 +36,8 @@ def parse_options() -> argparse.Namespace:
         ("rounds", 3, "The number of measurements of each server under each load"),
         ("seconds", 3.0, "The length of each measurement"),
         ("warmup", 1.0, "The seconds of load before each measurement"),
+        ("link-ms", 0.0, "The delay of each link between two nodes, each way"),
+        ("sync-ms", 0.0, "The length of a pause that takes the place of each sync, or 0 for real syncs"),
         ("syncline", Path(os.environ.get("SYNCLINE_BINARY", ".build/release/syncline")), "The program to measure"),
         ("output", Path(".build-bench"), "The folder for the report, whose disk the servers also use"),
     ]:
@@ -49,6 +53,8 @@ def parse_options() -> argparse.Namespace:
         parser.error("--rounds must be at least 1.")
     if not (0.01 <= options.seconds <= LONGEST_SECONDS and 0 <= options.warmup <= LONGEST_SECONDS):
         parser.error(f"--seconds must be from 0.01 to {LONGEST_SECONDS}, and --warmup from 0 to {LONGEST_SECONDS}.")
+    if not all(0 <= each <= LONGEST_DELAY_MS for each in (options.link_ms, options.sync_ms)):
+        parser.error(f"--link-ms and --sync-ms must be from 0 to {LONGEST_DELAY_MS}.")
     if not options.syncline.is_file():
         parser.error(f"{options.syncline} does not exist; run: make build")
     if options.old and not options.old.is_file():
@@ -67,9 +73,10 @@ def start_servers(options: argparse.Namespace, data: Path, stack: contextlib.Exi
     old = [(OldSyncline, options.old)] if options.old else []
     servers = []
     for kind, program in [(Syncline, options.syncline), *old, *((peer, peer.find()) for peer in wanted)]:
-        print(f"{kind.name} is starting." if program else f"{kind.name} is not installed.", flush=True)
+        name = kind.needed or kind.name
+        print(f"{kind.name} is starting." if program else f"{name} is not installed.", flush=True)
         if not program:
-            results.missing.append(kind.name)
+            results.missing.append(name)
             continue
         server = kind(os.path.abspath(program), data / kind.name)
         stack.callback(server.stop)
@@ -121,7 +128,11 @@ def main() -> None:
         # The system's temporary folder may be in memory, where a sync costs nothing.
         folder = tempfile.TemporaryDirectory(prefix="data-", dir=options.output.resolve(), ignore_cleanup_errors=True)
         data = Path(stack.enter_context(folder))
-        results = Results(describe_machine(data), options.rounds, options.seconds, options.warmup)
+        if options.link_ms or options.sync_ms:
+            delay(data, options.link_ms, options.sync_ms)
+        machine = describe_machine(data, options.link_ms, options.sync_ms)
+        print(machine, flush=True)
+        results = Results(machine, options.rounds, options.seconds, options.warmup)
         generator = Generator(data, options.warmup, options.seconds)
         run_rounds(options.loads, start_servers(options, data, stack, results), generator, results)
     (options.output / "results.json").write_text(json.dumps(dataclasses.asdict(results), indent=1) + "\n")

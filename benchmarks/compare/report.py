@@ -25,8 +25,8 @@ METHOD = [
     "A client sends its next request when it has an answer, so latencies are those of this many clients and not of a "
     "fixed rate. Where there are consumers, the rate counts deliveries, and the latency is that of a publish. "
     "Server CPU is the processor time of all nodes for one operation.",
-    "Nodes on one machine compete for its cores and disk, also with the generator, and no network lies between them. "
-    "Short rounds show little of compaction and large backlogs. The ratios may differ on separate machines.",
+    "Nodes on one machine compete for its cores and disk, also with the generator, and no real network lies between "
+    "them. Short rounds show little of compaction and large backlogs. The ratios may differ on separate machines.",
 ]
 
 

@@ -4,12 +4,15 @@
 import os
 import platform
 import re
+import socket
 import statistics
 import time
+from collections.abc import Callable
 from dataclasses import astuple, dataclass, field
 from pathlib import Path
 
 from .measure import CORES, Sample
+from .servers.base import ANSWER_SECONDS, HOST
 
 # Above this share of a core, the generator may have been what limited a rate.
 GENERATOR_LIMIT = 0.8
@@ -68,16 +71,32 @@ def figure(value: float) -> str:
     return f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:g}"
 
 
-def describe_machine(folder: Path) -> str:
-    """Names the processor, and measures the disk under the folder."""
+def median_ms(action: Callable[[], object], prepare: Callable[[], object] = lambda: None) -> float:
+    """Returns how long an action usually takes."""
+    times = []
+    for _ in range(50):
+        prepare()
+        began = time.perf_counter()
+        action()
+        times.append(time.perf_counter() - began)
+    return statistics.median(times) * 1000
+
+
+def round_trip_ms() -> float:
+    """Measures a connection like those between nodes."""
+    with (socket.create_server((HOST, 0)) as listener,
+          socket.create_connection(listener.getsockname(), ANSWER_SECONDS) as one, listener.accept()[0] as other):
+        return median_ms(lambda: (one.send(b"?"), other.send(other.recv(1)), one.recv(1)))
+
+
+def describe_machine(folder: Path, link_ms: float, sync_ms: float) -> str:
+    """Names the processor, and measures the links and the disk under the folder, with their delays."""
     model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
-    syncs = []
     with (folder / "sync").open("wb", buffering=0) as file:
-        for _ in range(50):
-            file.write(bytes(4096))
-            began = time.perf_counter()
-            os.fdatasync(file.fileno())
-            syncs.append(time.perf_counter() - began)
+        sync = median_ms(lambda: os.fdatasync(file.fileno()), prepare=lambda: file.write(bytes(4096)))
     return (f"On {time.strftime('%Y-%m-%d')}, all nodes and the load generator shared {CORES} cores "
-            f"({model[1] if model else platform.machine()}) and one disk, on which an fdatasync took "
-            f"{statistics.median(syncs) * 1000:.2f} ms. The load average before the run was {os.getloadavg()[0]:.1f}.")
+            f"({model[1] if model else platform.machine()}) and one disk. "
+            + (f"Links between nodes were delayed by {link_ms:g} ms each way. " if link_ms else "")
+            + (f"A pause of {sync_ms:g} ms took the place of each sync. " if sync_ms else "")
+            + f"Before the run, an fdatasync took {sync:.2f} ms, a round trip between nodes took "
+            f"{round_trip_ms():.2f} ms, and the load average was {os.getloadavg()[0]:.1f}.")

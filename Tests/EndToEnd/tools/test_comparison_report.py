@@ -16,7 +16,7 @@ from xml.etree import ElementTree
 import pytest
 
 from benchmarks.compare import loads, measure, report, results
-from benchmarks.compare.servers import base, etcd, rabbitmq, resp
+from benchmarks.compare.servers import base, etcd, nats, rabbitmq, resp
 from harness import ROOT, environment, program, run, same
 
 pytestmark = pytest.mark.deep
@@ -152,14 +152,42 @@ def test_every_load_gets_a_chart(tmp_path):
     assert measured["get"]["Redis"]["samples"][0]["rate"] > 0 and "(one node)" in markdown
 
 
-@pytest.mark.needs("c-compiler", "redis-server")
+def fake_program(path, output):
+    path.parent.mkdir(exist_ok=True)
+    path.write_text(f"#!/bin/sh\necho '{output}'\n")
+    path.chmod(0o755)
+    return str(path)
+
+
+@pytest.mark.needs("c-compiler")
 def test_servers_take_turns_and_a_broken_peer_is_named(tmp_path):
-    (tmp_path / "etcd").write_text("#!/bin/sh\necho '3.5.0 <is broken>'\n")
-    (tmp_path / "etcd").chmod(0o755)
-    printed, markdown, html = compare(tmp_path, "--rounds", "2", "--loads", "locks-1", "--peers", "redis", "etcd",
+    fake_program(tmp_path / "redis-server", "7.0.0 <is broken>")
+    printed, markdown, html = compare(tmp_path, "--rounds", "2", "--loads", "locks-1", "--peers", "redis", "floor",
                                       status=1, PATH=f"{tmp_path}:{os.environ['PATH']}")
-    same(re.findall(r"^  (\w+)", printed, re.M), ["Syncline", "Redis", "Redis", "Syncline"])
-    assert "etcd did not start" in markdown and "&lt;is broken&gt;" in html
+    same(re.findall(r"^  (\w+)", printed, re.M), ["Syncline", "Floor", "Floor", "Syncline"])
+    assert "Redis did not start" in markdown and "&lt;is broken&gt;" in html
+
+
+def test_an_installed_peer_comes_before_the_path_and_must_sync(tmp_path, monkeypatch):
+    monkeypatch.setattr(nats.NATS, "folders", [tmp_path / "tools"])
+    monkeypatch.setenv("PATH", str(tmp_path))
+    fake_program(tmp_path / "nats-server", "nats-server: v2.9.10")
+    same(nats.NATS.find(), None)
+    current = fake_program(tmp_path / "tools/nats-server", "nats-server: v2.10.1")
+    same(nats.NATS.find(), current)
+
+
+@pytest.mark.needs("c-compiler", "namespaces")
+@pytest.mark.skipif(not os.path.exists("/dev/net/tun"), reason="This machine has no /dev/net/tun.")
+@pytest.mark.parametrize("option, least_ms", [("--link-ms", 20), ("--sync-ms", 10)])
+def test_a_write_waits_for_the_delays(tmp_path, option, least_ms):
+    """The bounds are lower ones, which hold on a machine of any speed."""
+    printed, _, _ = compare(tmp_path, "--rounds", "1", "--loads", "hot-counter", "--peers", "floor", option, "10")
+    measured = re.search(r"between nodes took (\S+)" if option == "--link-ms" else r"fdatasync took (\S+)", printed)
+    rows = json.loads((tmp_path / "results.json").read_text())["loads"]["hot-counter"]
+    times = [float(measured[1]), *(rows[name]["samples"][0]["p50_ms"] for name in ("Syncline", "Floor"))]
+    # The generator rounds latencies down to their buckets.
+    assert min(times) > 0.9 * least_ms, times
 
 
 @pytest.mark.needs("c-compiler")

@@ -18,6 +18,10 @@ from typing import TypeVar
 from ..loads import Load
 
 HOST = "127.0.0.1"
+# Clients connect from this address, by which their packets are told from those between nodes.
+CLIENT_HOST = "127.0.0.2"
+SBIN = Path("/usr/sbin")
+TOOLS = Path(__file__).resolve().parents[3] / ".build-tools"
 START_SECONDS = 120
 ANSWER_SECONDS = 30
 Value = TypeVar("Value")
@@ -56,7 +60,7 @@ class Connection:
     """It reads no byte ahead, so that the generator can take it over and send its `requests`."""
 
     def __init__(self, port: int) -> None:
-        self.socket = socket.create_connection((HOST, port), ANSWER_SECONDS)
+        self.socket = socket.create_connection((HOST, port), ANSWER_SECONDS, (CLIENT_HOST, 0))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.requests: Sequence[bytes] = []
 
@@ -82,6 +86,10 @@ class Server(ABC):
 
     name: str
     command: str
+    # The program is looked for in these folders before the path, which often has an older version.
+    folders: Sequence[Path] = [TOOLS / "peers/bin"]
+    # This names what is missing, if not every version will do.
+    needed = ""
     protocol: str
     kinds: set[str]
     # The report quotes this, so that its readers can judge the comparison.
@@ -112,7 +120,7 @@ class Server(ABC):
     @classmethod
     def find(cls) -> str | None:
         """Returns the path of the program if it is installed."""
-        return shutil.which(cls.command) or shutil.which(cls.command, path="/usr/sbin")
+        return shutil.which(cls.command, path=os.pathsep.join(map(str, [*cls.folders, *os.get_exec_path(), SBIN])))
 
     @abstractmethod
     def start(self) -> None:

@@ -2,6 +2,8 @@
 """NATS is measured with JetStream, which is its durable part."""
 
 import json
+import re
+import subprocess
 import uuid
 from typing import Any
 
@@ -42,24 +44,30 @@ class NATS(Server):
 
     name = "NATS"
     command = "nats-server"
+    needed = "NATS 2.10 or later"
     protocol = "nats"
     kinds = {"publish", "deliver"}
     setup = ("Three nodes hold a JetStream work queue in files, with three replicas. "
-             "The consumers share one durable push consumer, and their acks are not answered. ")
+             "The consumers share one durable push consumer, and their acks are not answered. "
+             "The setting sync_interval is always, which is safer and slower than the default.")
+
+    @classmethod
+    def find(cls) -> str | None:
+        """Passes over a version that cannot sync before it answers."""
+        if not (program := super().find()):
+            return None
+        version = subprocess.run([program, "--version"], capture_output=True, text=True).stdout
+        return None if re.search(r"v(1\.\d+|2\.\d)\.", version) else program
 
     def start(self) -> None:
-        """Starts three nodes, which sync if their version can."""
+        """Starts three nodes."""
         self.read_version()
-        can_sync = tuple(map(int, self.version.split("."))) >= (2, 10)
-        self.weaker = "" if can_sync else "no sync"
-        self.setup += ("The setting sync_interval is always, which is safer and slower than the default." if can_sync
-                       else "This version cannot sync before it answers. Install 2.10 or later to compare fairly.")
         peers = [f"{HOST}:{port}" for port in free_ports(self.nodes)]
         for index, port in enumerate(self.ports):
             node = self.folder / f"node-{index}"
             settings = {
                 "server_name": node.name, "listen": f"{HOST}:{port}",
-                "jetstream": {"store_dir": node.name} | ({"sync_interval": "always"} if can_sync else {}),
+                "jetstream": {"store_dir": node.name, "sync_interval": "always"},
                 "cluster": {"name": "bench", "listen": peers[index], "routes": [f"nats://{peer}" for peer in peers]}}
             node.with_suffix(".conf").write_text(json.dumps(settings, indent=2))
             self.spawn(self.program, "--config", node.with_suffix(".conf"))

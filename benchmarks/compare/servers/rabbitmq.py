@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """RabbitMQ is measured with a quorum queue, over AMQP 0-9-1."""
 
+import os
 import re
 import secrets
-import shutil
 import struct
 from pathlib import Path
 
 from ..loads import BODY, PREFETCH, Load
-from .base import HOST, BenchError, Connection, Server, free_ports
+from .base import HOST, TOOLS, BenchError, Connection, Server, free_ports
 
 METHOD_FRAME, HEADER_FRAME, BODY_FRAME = 1, 2, 3
 # A method is named by its class and its number. Its answer usually has the next number.
@@ -70,23 +70,18 @@ class RabbitMQ(Server):
 
     name = "RabbitMQ"
     command = "rabbitmq-server"
+    # These avoid the wrappers that packages put on the path, which change to the installation's user and folders.
+    folders = [TOOLS / "rabbitmq/lib/rabbitmq/sbin", Path("/usr/lib/rabbitmq/bin")]
     protocol = "amqp"
     kinds = {"publish", "deliver"}
     setup = ("Three nodes hold a quorum queue, and a majority syncs each message before its publisher confirm. "
              "Acks of consumers are not answered. Erlang's busy waiting is off, because the nodes share their cores.")
 
-    @classmethod
-    def find(cls) -> str | None:
-        """Avoids the wrapper that distributions put on the path, which changes to the system's user and folders."""
-        return shutil.which(cls.command, path="/usr/lib/rabbitmq/bin") or super().find()
-
     def start(self) -> None:
         """Starts three nodes, with a port mapper of their own."""
         mapper_port, *peer_ports = free_ports(1 + self.nodes)
         names = [f"node-{index}@localhost" for index in range(self.nodes)]
-        settings = ["cluster_formation.peer_discovery_backend = classic_config", "log.console.level = warning",
-                    *(f"cluster_formation.classic_config.nodes.{index} = {name}" for index, name in enumerate(names))]
-        (self.folder / "rabbitmq.conf").write_text("\n".join(settings) + "\n")
+        settings = ["cluster_formation.peer_discovery_backend = classic_config", "log.console.level = warning"]
         (self.folder / ".erlang.cookie").touch(0o600)
         (self.folder / ".erlang.cookie").write_text(secrets.token_hex())
         paths = {"CONFIG_FILE": "rabbitmq.conf", "CONFIG_FILES": "conf.d", "ADVANCED_CONFIG_FILE": "advanced.config",
@@ -95,10 +90,15 @@ class RabbitMQ(Server):
         self.environment |= {
             "ERL_EPMD_PORT": str(mapper_port), "ERL_EPMD_ADDRESS": HOST, "RABBITMQ_LOGS": "-",
             "ERL_FLAGS": "+sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}"}
+        if Path(self.program).is_relative_to(TOOLS):
+            self.environment["PATH"] = os.pathsep.join([str(TOOLS / "rabbitmq/bin"), *os.get_exec_path()])
         self.spawn("epmd")
         self.retry(lambda: Connection(mapper_port))
         # Nodes that start at the same time may each form a cluster of their own.
         for name, port, peer_port in zip(names, self.ports, peer_ports):
+            # A node would wait minutes for those of its list that do not run yet.
+            settings.append(f"cluster_formation.classic_config.nodes.{port} = {name}")
+            (self.folder / "rabbitmq.conf").write_text("\n".join(settings) + "\n")
             self.spawn(self.program, RABBITMQ_NODENAME=name, RABBITMQ_NODE_IP_ADDRESS=HOST, RABBITMQ_NODE_PORT=port,
                        RABBITMQ_DIST_PORT=peer_port)
             greeting = self.retry(lambda: AMQPConnection(port)).greeting

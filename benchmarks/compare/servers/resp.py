@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Syncline, the floor and Redis all speak the Redis protocol."""
+"""Syncline, the floor, Redis and Valkey all speak the Redis protocol."""
 
 import functools
 import hashlib
 import json
 import secrets
 from abc import abstractmethod
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -299,6 +300,8 @@ class Redis(RESPServer):
 
     name = "Redis"
     command = "redis-server"
+    # Valkey's package has a program of this name too.
+    folders: Sequence[Path] = []
     kinds = {"lock", "publish", "scatter", "get", "set", "incr", "script", "multi", "mget", "mixed", "token", "scripts"}
     nodes = 1
     weaker = "one node"
@@ -310,8 +313,9 @@ class Redis(RESPServer):
     def start(self) -> None:
         """Starts the node."""
         self.read_version()
+        # It listens only on loopback, but the protected mode of Redis 7.0 would take CLIENT_HOST for another machine.
         self.spawn(self.program, "--bind", HOST, "--port", self.ports[0], "--save", "", "--appendonly", "yes",
-                   "--appendfsync", "always")
+                   "--appendfsync", "always", "--protected-mode", "no")
         rights = ("on", f">{USER_TOKEN}", "~token:*", "+@all")
         self.retry(lambda: RESPConnection(self.ports[0]).call("ACL", "SETUSER", USER, *rights))
 
@@ -328,3 +332,11 @@ class Redis(RESPServer):
         length = int(connection.call("XLEN", name))
         connection.call("DEL", name)
         return length
+
+
+class Valkey(Redis):
+    """Valkey is a fork of Redis, and runs in the same way."""
+
+    name = "Valkey"
+    command = "valkey-server"
+    folders = Server.folders
