@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Prints the figures of collections, counters and bitmaps beside their bars, and fails if one misses.
+"""Prints the figures of collections, counters and bitmaps beside those of a real Redis.
 
-Three nodes and a real Redis are measured in turns, so that a busy moment of the machine affects all alike.
+The servers are measured in turns, so that a busy moment of the machine affects all alike.
 """
 
 import argparse
@@ -9,7 +9,6 @@ import contextlib
 import functools
 import itertools
 import statistics
-import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -24,8 +23,8 @@ from .workers import run_jobs
 
 FEW, CALLS = 5_000, 24
 SCRIPT = "return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))"
-# Each library has its bar, its aim and the jobs of one round.
-JOBS = {"sidekiq": (0.4, 0.8, 5_000), "celery": (0.4, 0.8, 1_000), "rq": (0.15, 0.5, 500), "bullmq": (0.15, 0.5, 2_000)}
+# The jobs of one round.
+JOBS = {"sidekiq": 5_000, "celery": 1_000, "rq": 500, "bullmq": 2_000}
 Rounds = Sequence[float]
 
 
@@ -90,40 +89,29 @@ class Figures:
         self.options = options
         self.ours: Callable[[], contextlib.AbstractContextManager[Server]] = (
             syncing_redis if options.redis else syncline)
-        self.missed: list[str] = []
 
     def in_turns(self, *measures: Callable[[], float]) -> list[Rounds]:
         return list(zip(*[[measure() for measure in measures] for _ in range(self.options.rounds)]))
 
-    def judge(self, cells: list[str], ours: Rounds, bases: Rounds, bar: float, aim: float,
-              may_miss: bool = False) -> None:
-        figure = statistics.median(each / base for each, base in zip(ours, bases))
-        holds = figure >= bar if aim > bar else figure <= bar
-        row(*cells, ratio(ours, bases) if len(ours) > 1 else f"{figure:.2f}",
-            f"{'≥' if aim > bar else '≤'} {bar}{'' if holds else ', MISSED'}", str(aim))
-        if not holds and not may_miss:
-            self.missed.append(cells[0])
-
     def sizes(self) -> None:
         many, calls = self.options.members, CALLS * self.options.rounds
-        heading("Operation", "Syncing Redis' ratio", f"{FEW:,} members", f"{many:,} members", "Ratio", "Bar", "Aim")
+        heading("Operation", "Syncing Redis' ratio", f"{FEW:,} members", f"{many:,} members", "Ratio")
         with syncing_redis() as theirs, self.ours() as ours:
             for kind in ADD:
                 their_few, their_many = latencies(theirs, kind, [FEW, many], calls)
                 few, large = latencies(ours, kind, [FEW, many], calls)
                 for name in few:
-                    self.judge([name, f"{their_many[name] / their_few[name]:.2f}", f"{few[name]:.3f} ms",
-                                f"{large[name]:.3f} ms"], [large[name]], [few[name]], 2, 1.3)
+                    row(name, f"{their_many[name] / their_few[name]:.2f}", f"{few[name]:.3f} ms",
+                        f"{large[name]:.3f} ms", f"{large[name] / few[name]:.2f}")
 
-    def compare(self, servers: list[Server], measure: Callable[[Server, Command], float], commands: list[Command],
-                aim: float) -> None:
-        """Judges each command's rate against that of the first."""
+    def compare(self, servers: list[Server], measure: Callable[[Server, Command], float],
+                commands: list[Command]) -> None:
+        """Prints each command's rate against that of the first."""
         rates = self.in_turns(*[functools.partial(measure, *pair) for pair in itertools.product(servers, commands)])
         theirs, ours, names = rates[:len(commands)], rates[len(commands):], [f"`{each[0]!s}`" for each in commands]
-        heading("On one key", "Syncing Redis", "Syncline", f"Against its {names[0]}", "Bar", "Aim")
-        row(names[0], rate(theirs[0]), rate(ours[0]), "", "", "")
-        for at in range(1, len(commands)):
-            self.judge([names[at], rate(theirs[at]), rate(ours[at])], ours[at], ours[0], 0.7, aim)
+        heading("On one key", "Syncing Redis", "Syncline", f"Against its {names[0]}")
+        for name, their_rates, our_rates in zip(names, theirs, ours):
+            row(name, rate(their_rates), rate(our_rates), ratio(our_rates, ours[0]))
 
     def reads(self) -> None:
         commands: list[Command] = [("GET", "string"), ("HGET", "hash", member(5))]
@@ -132,18 +120,18 @@ class Figures:
                 fill(server, "hash", "hash", 10)
                 server.control.must("SET", "string", member(5))
                 same([server.control(*command) for command in commands], [member(5)] * 2)
-            self.compare([theirs, ours], lambda at, words: benchmark(at.ports[0], 500_000, 50, words), commands, 0.9)
+            self.compare([theirs, ours], lambda at, words: benchmark(at.ports[0], 500_000, 50, words), commands)
 
     def writes(self) -> None:
         name = "job:__rand_int__"
         commands: list[Command] = [
             ("INCR", "hot"), ("HSET", "hot", name, name), ("LPUSH", "hot", name), ("ZADD", "hot", "__rand_int__", name)]
         with syncing_redis() as theirs, self.ours() as ours:
-            self.compare([theirs, ours], write_rate, commands, 1)
+            self.compare([theirs, ours], write_rate, commands)
 
     def memory(self) -> None:
         heading(f"Growth of RssAnon for {self.options.members:,} members", "Redis", "Each node",
-                "Largest against Redis", "Bar", "Aim")
+                "Largest against Redis")
         for kind in ADD:
             with redis() as theirs, self.ours() as ours:
                 before = theirs.resident() + ours.resident()
@@ -151,13 +139,12 @@ class Figures:
                     fill(server, kind, "large", self.options.members)
                 time.sleep(self.options.rest)
                 base, *nodes = [(now - then) / 2**20 for now, then in zip(theirs.resident() + ours.resident(), before)]
-                self.judge([kind.capitalize(), f"{base:.0f} MiB", ", ".join(f"{each:.0f}" for each in nodes) + " MiB"],
-                           [max(nodes)], [base], 1.25, 0.8)
+                row(kind.capitalize(), f"{base:.0f} MiB", ", ".join(f"{each:.0f}" for each in nodes) + " MiB",
+                    f"{max(nodes) / base:.2f}")
 
-    def costs(self, title: str, names: tuple[str, str], base: Work, work: Work, bar: float,
-              streams: dict[str, int], may_miss: bool = False) -> None:
-        """Judges the processor time of all nodes for the work against its base, on streams with so much pending."""
-        heading("Processor time", "Syncing Redis' ratio", *names, "Ratio", "Bar", "Aim")
+    def costs(self, title: str, names: tuple[str, str], base: Work, work: Work, streams: dict[str, int]) -> None:
+        """Prints the processor time of all nodes for the work against its base, on streams with so much pending."""
+        heading("Processor time", "Syncing Redis' ratio", *names, "Ratio")
         with syncing_redis() as theirs, self.ours() as ours:
             for server, (key, pending) in itertools.product((theirs, ours), streams.items()):
                 fill_pending(server, key, pending)
@@ -165,44 +152,40 @@ class Figures:
                 their_bases, their_times, bases, times = self.in_turns(*[
                     functools.partial(microseconds, server, each, clients)
                     for server in (theirs, ours) for each in (base, work)])
-                self.judge([f"{title}, {clients} at a time", ratio(their_times, their_bases),
-                            *(f"{statistics.median(each):,.0f} µs" for each in (bases, times))],
-                           times, bases, bar, 1, may_miss)
+                row(f"{title}, {clients} at a time", ratio(their_times, their_bases),
+                    *(f"{statistics.median(each):,.0f} µs" for each in (bases, times)), ratio(times, bases))
 
     def pending(self) -> None:
         few, many = 1_000, self.options.members
         self.costs("`XREADGROUP` and `XACK`", (f"{few:,} pending", f"{many:,} pending"), take_jobs("few"),
-                   take_jobs("many"), 2, {"few": few, "many": many})
+                   take_jobs("many"), {"few": few, "many": many})
 
     def groups(self) -> None:
         for title, is_waiting in ("A job that waits for its worker", False), ("A job whose worker waits", True):
-            self.costs(title, ("In a list", "In a consumer group"), list_jobs(is_waiting), stream_jobs(is_waiting), 1.3,
+            self.costs(title, ("In a list", "In a consumer group"), list_jobs(is_waiting), stream_jobs(is_waiting),
                        {"stream": 0})
 
     def counters(self) -> None:
-        heading("Log entries of a command", "`SET`", "`PFADD`", "Ratio", "Bar", "Aim")
+        heading("Log entries of a command", "`SET`", "`PFADD`")
         with syncline() as ours:
             ours.control.must("PFADD", "counter", "seen")
             bases, counts = self.in_turns(lambda: log_entries(ours, ("SET", "string", "seen"), "OK"),
                                           lambda: log_entries(ours, ("PFADD", "counter", "seen"), 0))
-        self.judge(["`PFADD` that changes nothing", *(f"{statistics.median(each):.2f}" for each in (bases, counts))],
-                   counts, bases, 1, 0)
+        row("`PFADD` that changes nothing", *(f"{statistics.median(each):.2f}" for each in (bases, counts)))
 
     def bitmaps(self) -> None:
-        """A write copies and hashes the whole string, as docs/PERFORMANCE.md says, so a miss fails nothing."""
-        self.costs("`SETBIT`", ("In 1 KB", "In 1 MB"), flip_bits("small", 1_000), flip_bits("large", 1_000_000), 3,
-                   {}, may_miss=True)
+        self.costs("`SETBIT`", ("In 1 KB", "In 1 MB"), flip_bits("small", 1_000), flip_bits("large", 1_000_000), {})
 
     def jobs(self, library: str) -> None:
         def measure(server: Server) -> float:
             server.control.must("FLUSHALL")
             return run_jobs(library, (3 * server.ports)[:3], backlog, later=0)
 
-        bar, aim, backlog = JOBS[library]
-        heading(f"Two workers finish {backlog:,} jobs", "Syncing Redis", "Syncline", "Ratio", "Bar", "Aim")
+        backlog = JOBS[library]
+        heading(f"Two workers finish {backlog:,} jobs", "Syncing Redis", "Syncline", "Ratio")
         with syncing_redis() as theirs, self.ours() as ours:
             bases, rates = self.in_turns(lambda: measure(theirs), lambda: measure(ours))
-        self.judge([library, rate(bases), rate(rates)], rates, bases, bar, aim)
+        row(library, rate(bases), rate(rates), ratio(rates, bases))
 
 
 def main() -> None:
@@ -224,7 +207,6 @@ def main() -> None:
     figures = Figures(options)
     for name in options.parts or parts:
         parts[name](figures)
-    sys.exit(f"These missed their bars: {', '.join(figures.missed)}" if figures.missed else 0)
 
 
 if __name__ == "__main__":

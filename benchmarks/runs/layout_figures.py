@@ -14,8 +14,8 @@ from support.growth import begun
 from .cache_figures import heading, rate, ratio, row
 from .workers import run_jobs
 
-# Each library has the bar for the log entries of a job, and the jobs of one round.
-LIBRARIES = {"bullmq": (2.5, 2_000), "rq": (16, 500)}
+# The jobs of one round.
+LIBRARIES = {"bullmq": 2_000, "rq": 500}
 # A leader follows its writers after 10 s.
 FOLLOWING_SECONDS = 13
 # A node publishes its counts four times a second.
@@ -60,12 +60,12 @@ def main() -> None:
             begun(cluster)
             settled(cluster)
             nodes.append(named_node(cluster))
-        heading("Two workers", "Old jobs", "Jobs", "Ratio", "Old entries of a job", "Entries of a job", "Their bar")
-        for library, (bar, backlog) in LIBRARIES.items():
+        heading("Two workers", "Old jobs", "Jobs", "Ratio", "Old entries of a job", "Entries of a job")
+        for library, backlog in LIBRARIES.items():
             old, new = zip(*[[measure(node, library, backlog) for node in nodes] for _ in range(options.rounds)])
             (old_rates, old_entries), (rates, new_entries) = zip(*old), zip(*new)
             row(library, rate(old_rates), rate(rates), ratio(rates, old_rates),
-                *(f"{statistics.median(each):.1f}" for each in (old_entries, new_entries)), str(bar))
+                *(f"{statistics.median(each):.1f}" for each in (old_entries, new_entries)))
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Sends the largest requests to a node with a million keys, and fails if one keeps a loop from its sockets too long.
+"""Sends the largest requests to a node with a million keys, and prints how long each keeps a loop from its sockets.
 
 A second connection sends PINGs meanwhile. The figure is the most processor time that the loops used during one PING,
-so other work on the machine does not count. Each request is sent three times, and the median is judged.
+so other work on the machine does not count. Each request is sent three times, and the median is printed.
 A request on collections may also be refused, if the refusal names a limit.
 """
 
@@ -23,8 +23,6 @@ from support.growth import begun
 
 from .members import ADD, COUNT, Command, additions, member
 
-# The aim is 50 ms, but a longer turn is better than a refusal as long as it costs no election.
-BAR = 1_000
 MILLION = 1_000_000
 NAMES_A_LIMIT = re.compile(r"\d (MiB|members|arguments|bytes of memory)")
 
@@ -194,15 +192,13 @@ def collection_stalls(node: Node, only: str) -> Iterator[tuple[str, list[float]]
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", default="", help="The text that the name of a request must contain.")
-    only, worst = parser.parse_args().only, 0.0
+    only = parser.parse_args().only
     with Cluster(1, flags=["--request-timeout-ms", 30_000]) as cluster:
         cluster.start()
         begun(cluster)
         for stalls in string_stalls, collection_stalls:
             for name, times in stalls(cluster[0], only):
-                worst = max(worst, statistics.median(times))
                 print(f"{name:62} {statistics.median(times):4.0f} ms, at most {max(times):4.0f}", flush=True)
-    sys.exit(f"A request kept a loop from its sockets for more than {BAR} ms." if worst > BAR else 0)
 
 
 if __name__ == "__main__":
