@@ -28,6 +28,20 @@ import Testing
         get throws { try FileSystem(.tested).list(directory.data + "/wal").filter { $0.hasSuffix(".log") } }
     }
 
+    @Test("a record that is larger than a segment and finds no room makes the log refuse work until it is written")
+    func largeRecordOnFullDisk() throws {
+        let fault = FaultSwitch()
+        let log = try open(calls: .full(fault))
+        let large: [PersistOperation] = [.entries(entries(1...1, bytes: 50_000))]
+        fault.fail(with: ENOSPC)
+        #expect(throws: StorageError.self) { try log.append(shard: ShardID(0), large) }
+        #expect(log.board.current.shortage == .space)
+        fault.fail(with: nil)
+        try log.append(shard: ShardID(0), large)
+        try log.sync()
+        #expect(log.board.current.shortage == nil)
+    }
+
     @Test("a segment goes when every shard's entries in it are covered by snapshots, and not before")
     func release() throws {
         try releaseSegments()

@@ -119,6 +119,7 @@ package final class LoopCache {
         if !effects.journal.isEmpty { journal(effects.journal, of: stripe) }
         if !effects.settled.isEmpty { settle(effects.settled) }
         for popped in effects.unclaimed { putBack(popped) }
+        if case .space = loop.shortage { effects.completed = effects.completed.map { ($0, $1.namingFullDisk) } }
         for (token, result) in effects.completed { answer(token, result, now) }
         for detour in effects.detours { follow(detour, now) }
         loop.observer?.changedLines(of: stripe.shard)

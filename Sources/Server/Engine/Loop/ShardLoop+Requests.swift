@@ -104,6 +104,7 @@ extension ShardLoop: RequestPort {
             guard !routerEffects.send.isEmpty || !routerEffects.completed.isEmpty else { return }
             var effects = exchange(&routerEffects, with: exchange(&spare.routerEffects, with: RouterEffects()))
             for (node, request) in effects.send { route(request, to: node) }
+            if case .space = shortage { effects.completed = effects.completed.map { ($0, $1.namingFullDisk) } }
             for (caller, response) in effects.completed {
                 if !routes.isEmpty, let wait = routes.removeValue(forKey: RequestHandle(caller.rawValue)), !wait.isQueue
                 {

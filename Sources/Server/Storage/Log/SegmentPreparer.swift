@@ -73,7 +73,14 @@ final class SegmentPreparer: Sendable {
     func take(minimum: Int) throws(StorageError) -> (path: String, bytes: Int) {
         if minimum > bytes {
             // Beside, not instead of, the one that is being prepared.
-            do throws(FileFailure) { try make(largePath, minimum, urgent: true) } catch { throw .short(error) }
+            do throws(FileFailure) {
+                try make(largePath, minimum, urgent: true)
+            } catch {
+                _ = files.calls.unlink(largePath)
+                // All later batches wait behind this one, so the node must refuse new work.
+                board.update { $0.unwritten = error }
+                throw .short(error)
+            }
             return (largePath, minimum)
         }
         try ensureReady()
