@@ -34,7 +34,7 @@ elif $may_build; then
     cp "$source/.build/release/syncline" "$program.new"
     rm -rf "$source"
 else
-    echo "skipped: The program of $commit is missing. 'make old-program' builds it."
+    echo "skipped: The program of $commit is missing. \`make old-program\` builds it."
     exit
 fi
 chmod +x "$program.new"

@@ -38,7 +38,8 @@ def allowed_skips(text: str) -> list[str]:
 def forbid_skips(results: list[Result], allowed: list[str]) -> list[Result]:
     return [
         replace(result, outcome="failed", detail=f"CI does not allow this to be skipped. {result.detail}")
-        if result.outcome == "skipped" and not any(fnmatchcase(result.name, pattern) for pattern in allowed)
+        if result.outcome == "skipped"
+        and not any(fnmatchcase(text, pattern) for text in (result.name, result.detail) for pattern in allowed)
         else result
         for result in results
     ]

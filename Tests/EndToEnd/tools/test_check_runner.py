@@ -56,6 +56,26 @@ def test_an_allowed_skip_needs_a_reason_and_excuses_no_failure():
     assert [result.outcome for result in forbid_skips(results, allowed)] == ["skipped", "failed", "failed"]
 
 
+def test_ci_elsewhere_names_what_it_skips_and_builds_no_release(tmp_path, monkeypatch):
+    shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
+    (tmp_path / "scripts/setup.sh").write_text("#!/bin/sh\n")
+    (tmp_path / "swift").write_text("#!/bin/sh\necho 'Swift version 6.3.99 (swift-6.3.99-RELEASE)'\n")
+    (tmp_path / "swift").chmod(0o755)
+    for name in ("SYNCLINE_OLD_BINARY", "SYNCLINE_PREVIOUS_BINARY"):
+        monkeypatch.delenv(name, raising=False)
+    monkeypatch.setenv("CI", "true")
+    monkeypatch.setenv("RELEASES", str(tmp_path / "missing"))
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    monkeypatch.setattr(processes, "LOGS", tmp_path)
+    checks = Run()
+    checks.command("costs", sys.executable, "-B", "-m", "benchmarks.stages", "--check", "--nodes", program())
+    monkeypatch.setattr(processes, "ROOT", tmp_path)
+    tiers.set_up_real_processes(checks)
+    results = forbid_skips(checks.results, allowed_skips((ROOT / ".ci/allowed-skips").read_text()))
+    assert [result.outcome for result in results] == ["skipped", "passed", "skipped", "skipped", "skipped"], results
+    assert "Swift 6.3.99" in results[0].detail and "177d170" in results[-1].detail
+
+
 def test_a_step_that_raises_or_finds_nothing_has_failed():
     checks = Run()
     assert not checks.step("raises", lambda: 1 / 0)
