@@ -371,7 +371,7 @@ let fuzzerUses: [Target.Dependency] = fuzzed + ["Simulator", nioCore]
 
 let package = Package(
     name: "syncline",
-    // `Mutex` needs this version. Only the client is meant for macOS, and nobody has built it there yet.
+    // `Mutex` needs this version. The server needs Linux, and the client is tested only there.
     platforms: [.macOS(.v15)],
     traits: [
         .trait(name: "ServiceLifecycleSupport", description: "The client as a service of swift-service-lifecycle."),

@@ -37,7 +37,7 @@ extension RealProcesses {
             let children = try run(["pgrep", "-P", "\(demo.pid)"]).output.split(separator: "\n").compactMap {
                 pid_t($0)
             }
-            #expect(children.count == 3, "\(children)")
+            #expect(children.count == 4, "three nodes and the remover of their folder run: \(children)")
             demo.signal(SIGINT)
             #expect(try demo.wait(within: .seconds(30)) == .exited(0), "\(demo.output)")
             for child in children { #expect(kill(child, 0) != 0, "process \(child) is left") }

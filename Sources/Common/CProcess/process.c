@@ -11,14 +11,18 @@
 // Swift cannot call prctl, because it takes a variable number of arguments.
 int syncline_forbid_dumps(void) { return prctl(PR_SET_DUMPABLE, 0UL, 0UL, 0UL, 0UL); }
 
+syncline_tie syncline_pipe(void) {
+    syncline_tie tie, none = {{-1, -1}};
+    return pipe2(tie.ends, O_CLOEXEC) == 0 ? tie : none;
+}
+
 // Closing one end of a pipe signals the owner of the other. PR_SET_PDEATHSIG would reach only the group's leader, and
 // would also fire when the thread that started it ends.
 syncline_tie syncline_tie_group(int group) {
-    syncline_tie tie, none = {{-1, -1}};
+    syncline_tie tie = syncline_pipe(), none = {{-1, -1}};
     struct rlimit files;
-    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || pipe2(tie.ends, O_CLOEXEC) != 0) return none;
     // Hundreds of children must leave descriptors for the connections.
-    if ((rlim_t)tie.ends[1] + 64 > files.rlim_cur) {
+    if (tie.ends[0] < 0 || getrlimit(RLIMIT_NOFILE, &files) != 0 || (rlim_t)tie.ends[1] + 64 > files.rlim_cur) {
         syncline_untie(tie);
         return none;
     }

@@ -5,6 +5,7 @@ package import ArgumentParser
 package enum ClientCommand {
     package typealias Command = any ParsableCommand.Type
 
+    package static let dev: Command = DevCommand.self
     package static let demo: Command = DemoCommand.self
     package static let lock: Command = LockCommand.self
     package static let locks: Command = LocksCommand.self

@@ -27,7 +27,7 @@ package struct SpawnError: Error, CustomStringConvertible {
 }
 
 /// A child process at the head of a process group of its own, so that a signal reaches everything it has started.
-/// While the child runs, the group dies with this process.
+/// While the child runs, the group dies with this process, unless it is meant to outlive it.
 package final class ChildProcess: Sendable {
     package struct Launch {
         package var arguments: [String]
@@ -36,6 +36,8 @@ package final class ChildProcess: Sendable {
         package var logPath: String?
         /// Read by the child as its standard input, from the beginning to the end; nil: as `logPath` has it.
         package var input: [UInt8]?
+        /// Whether the child lives on after this process. Its standard input then ends when this process does.
+        package var outlivesParent = false
 
         package init(arguments: [String], environment: [String: String], logPath: String? = nil, input: [UInt8]? = nil)
         {
@@ -51,8 +53,14 @@ package final class ChildProcess: Sendable {
 
     /// Finds the command as a shell does, by PATH when it has no slash.
     package init(_ launch: Launch) throws(SpawnError) {
-        pid = try Self.spawn(launch)
-        tie = syncline_tie_group(pid)
+        if launch.outlivesParent {
+            tie = syncline_pipe()
+            guard tie.ends.0 >= 0 else { throw SpawnError(command: launch.arguments.first ?? "", code: errno) }
+            pid = try Self.spawn(launch, pipe: tie.ends.0)
+        } else {
+            pid = try Self.spawn(launch, pipe: nil)
+            tie = syncline_tie_group(pid)
+        }
         let (stream, continuation) = AsyncStream.makeStream(of: ChildEvent.self)
         events = stream
         let queue = DispatchQueue(label: "child \(pid)")
@@ -100,7 +108,7 @@ package final class ChildProcess: Sendable {
         return .signalled(status & 0x7f)
     }
 
-    private static func spawn(_ launch: Launch) throws(SpawnError) -> pid_t {
+    private static func spawn(_ launch: Launch, pipe: Int32?) throws(SpawnError) -> pid_t {
         let command = launch.arguments.first ?? ""
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)
@@ -129,7 +137,7 @@ package final class ChildProcess: Sendable {
             posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, path, O_WRONLY | O_CREAT | O_APPEND, 0o644)
             posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO)
         }
-        if let input { posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO) }
+        if let input = input ?? pipe { posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO) }
         InheritedDescriptors.closeOthers(&actions)
 
         var arguments = launch.arguments.map { strdup($0) }

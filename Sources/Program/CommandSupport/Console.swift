@@ -132,9 +132,10 @@ package enum JSONText {
         return (nil, Data(bytes).base64EncodedString())
     }
 
-    package static func encode(_ value: some Encodable) -> String {
+    package static func encode(_ value: some Encodable, isOneLine: Bool = false) -> String {
         let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        if !isOneLine { encoder.outputFormatting.insert(.prettyPrinted) }
         if value is any SnakeCaseReport { encoder.keyEncodingStrategy = .convertToSnakeCase }
         guard let data = try? encoder.encode(value) else { return "null" }
         return String(decoding: data, as: UTF8.self)

@@ -99,7 +99,7 @@ package enum Failure {
     static func remedy(_ error: SynclineError) -> String? {
         switch error.code {
         case .unreachable:
-            "name nodes with --endpoint HOST:PORT or SYNCLINE_ENDPOINTS, or start a cluster with: syncline demo"
+            "name nodes with --endpoint HOST:PORT or SYNCLINE_ENDPOINTS, or start a node with: syncline dev"
         case .tlsFailed:
             "use --tls-ca FILE and a host that the certificate lists, or SYNCLINE_TLS=off for nodes without TLS"
         case .unauthenticated, .wrongToken: "give a valid token with --auth-token-file FILE or SYNCLINE_AUTH_TOKEN"

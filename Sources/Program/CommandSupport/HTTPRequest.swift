@@ -73,7 +73,7 @@ package enum HTTPRequest {
     ) async throws(HTTPError) -> HTTPResponse {
         var failures: [(address: Endpoint, cause: String)] = []
         var (cause, isTLSFailure) = ("", false)
-        var remedy = "name a node's HTTP address with --http HOST:PORT, or start a cluster with: syncline demo"
+        var remedy = "name a node's HTTP address with --http HOST:PORT, or start a node with: syncline dev"
         for address in addresses {
             let verb = HTTPMethod(rawValue: method ?? (body == nil ? "GET" : "POST"))
             var head = HTTPRequestHead(version: .http1_1, method: verb, uri: path)
@@ -181,8 +181,14 @@ package enum HTTPRequest {
 }
 
 extension String {
-    /// A form of the text that can stand in a path or a query.
-    package var percentEncoded: String { utf8.map { "%" + [$0].hexadecimal }.joined() }
+    /// A form of the text that can stand in a path, a query or the password of a URL.
+    package var percentEncoded: String {
+        utf8.map { byte in
+            let character = Character(Unicode.Scalar(byte))
+            let isPlain = character.isASCII && (character.isLetter || character.isNumber || "-_".contains(character))
+            return isPlain ? String(character) : "%" + [byte].hexadecimal
+        }.joined()
+    }
 }
 
 /// An RFC 9457 problem document.

@@ -19,11 +19,11 @@ package struct SynclineTool: AsyncParsableCommand {
         discussion: ExitStatus.discussion,
         version: SynclineVersion.text,
         subcommands: [
-            InitCommand.self, NodeCommand.self, ClientCommand.demo, ClientCommand.lock, ClientCommand.locks,
-            ClientCommand.sessions, ClientCommand.backup, RestoreCommand.self, ClientCommand.queue, ClientCommand.cache,
-            ClusterTool.self, ClientCommand.token, BenchCommand.self, ClientCommand.health, ClientCommand.doctor,
-            ClientCommand.top, ConfigCommand.self, CertsCommand.self, ClientCommand.audit, CompletionCommand.self,
-            ManualCommand.self, VersionCommand.self,
+            ClientCommand.dev, InitCommand.self, NodeCommand.self, ClientCommand.demo, ClientCommand.lock,
+            ClientCommand.locks, ClientCommand.sessions, ClientCommand.backup, RestoreCommand.self, ClientCommand.queue,
+            ClientCommand.cache, ClusterTool.self, ClientCommand.token, BenchCommand.self, ClientCommand.health,
+            ClientCommand.doctor, ClientCommand.top, ConfigCommand.self, CertsCommand.self, ClientCommand.audit,
+            CompletionCommand.self, ManualCommand.self, VersionCommand.self,
         ]
     )
 

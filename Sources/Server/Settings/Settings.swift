@@ -82,6 +82,7 @@ package struct Settings: Sendable {
     }
     package var auth: Protection { values.text("auth").flatMap(Protection.init) ?? .off }
     package var adminToken: SecretSetting? { values.secret("admin-token") }
+    package var allowsWeakAdminToken: Bool { values.boolean("weak-admin-token") }
     package var sqsKey: SecretSetting? { values.secret("sqs-key") }
     package var sqsURL: String? { values.text("sqs-url").map { $0.hasSuffix("/") ? String($0.dropLast()) : $0 } }
     package var isSentinelOpen: Bool { values.text("sentinel-auth") == "optional" }

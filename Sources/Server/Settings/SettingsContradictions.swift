@@ -70,9 +70,17 @@ struct SettingsContradictions {
     private mutating func checkTokens() {
         let remedy = "write the output of `openssl rand -hex 32` to a file, and name it in SYNCLINE_ADMIN_TOKEN_FILE"
         if let tokens = settings.adminToken {
-            if let flaw = TokenRules.flaw(ofAdminTokens: tokens.value) { add("admin-token", flaw, remedy) }
+            let flaw = TokenRules.flaw(ofAdminTokens: tokens.value, mayBeWeak: settings.allowsWeakAdminToken)
+            if let flaw { add("admin-token", flaw, remedy) }
         } else if settings.auth != .off {
             add("auth", "there is no admin-token, so nobody could make tokens", remedy)
+        }
+        if settings.allowsWeakAdminToken, !Loopback.contains(settings.host) {
+            add(
+                "weak-admin-token",
+                "strangers could guess the token at \(settings.host)",
+                "leave it out, and \(remedy)"
+            )
         }
     }
 

@@ -176,6 +176,11 @@ extension SettingDefinition {
                 "The token whose holder may do everything. While you replace it, its file may hold two tokens, "
                     + "one on each line."
             ),
+        Self("weak-admin-token", .boolean, default: "false")
+            .advanced(
+                "Permission for `admin-token` to be any line of text, such as a short password. The node must then "
+                    + "listen on loopback. `syncline dev --password` sets it."
+            ),
         Self("sqs-key", .text(maximumBytes: 4096), secret: true).onlyFromFile
             .common(
                 "The key from which each token's SQS credentials are derived. All nodes need the same one. While "

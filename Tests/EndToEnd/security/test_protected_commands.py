@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes a protected cluster with the two commands of the README, and uses it with the command line."""
+"""Makes a protected cluster with the two commands of docs/SECURITY.md, and uses it with the command line."""
 
 import contextlib
 import json

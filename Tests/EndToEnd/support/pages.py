@@ -21,8 +21,8 @@ that succeeds, and the command may use the functions of CONDITIONS:
 
     <!-- wait until: COMMAND -->
 
-Three nodes run as with `make cluster`, unless the page says <!-- starts its own nodes -->. The only change made to
-the examples is that ports 7700 to 7732 become free ones, so that a developer's own cluster is never touched.
+Three nodes run as with `syncline dev --nodes 3`, unless the page says <!-- starts its own nodes -->. The only change
+made to the examples is that ports 7700 to 7732 become free ones, so that a developer's own cluster is never touched.
 """
 
 import contextlib

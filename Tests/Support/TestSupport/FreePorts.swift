@@ -7,8 +7,6 @@ package enum FreePorts {
     // Tests/EndToEnd/harness/ports.py claims the same blocks in the same way. They lie below the ports of outgoing
     // connections, so none of those takes the port of a node that restarts, and below those that released data names.
     private static let blocks = stride(from: 10_000, to: 29_700, by: 100).map { $0..<$0 + 100 }
-    /// `syncline demo` claims no block, and may take the first ports of any.
-    private static let demoPorts = 30
     private static let unused = Mutex<Range<Int>>(0..<0)
 
     package static func take(_ count: Int) throws -> [Int] {
@@ -27,7 +25,7 @@ package enum FreePorts {
         guard let block = blocks.shuffled().first(where: { claim("ports-\($0.lowerBound)") }) else {
             throw TestFailure("Other tests have claimed all ports.")
         }
-        return block.dropFirst(demoPorts)
+        return block
     }
 
     /// Takes a name until this process ends, unless another test has it.

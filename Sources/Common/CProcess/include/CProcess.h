@@ -9,6 +9,9 @@ typedef struct {
     int ends[2];
 } syncline_tie;
 
+/// Returns a pipe that no child inherits.
+syncline_tie syncline_pipe(void);
+
 /// Makes the kernel kill a process group when this process ends, however it ends.
 syncline_tie syncline_tie_group(int group);
 

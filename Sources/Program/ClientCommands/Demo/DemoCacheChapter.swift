@@ -5,7 +5,7 @@ import SynclineCommandSupport
 /// The cache chapter of the tour: a line's states at three nodes as reads and writes go round, what a hit costs, and an
 /// owner that is killed.
 struct DemoCacheChapter {
-    let cluster: DemoCluster
+    let cluster: LocalCluster
     let narrator: DemoNarrator
     let caches: [Cache]
 
@@ -49,7 +49,7 @@ struct DemoCacheChapter {
         narrator.command("redis-cli -p \(cluster.nodes[node].clientPort) GET \(Self.key)")
         let found = try await caches[node].text(Self.key)
         guard found == value else {
-            throw DemoFailure("node-\(node) reads \(found ?? "nothing") where \(value) was written last")
+            throw LocalFailure("node-\(node) reads \(found ?? "nothing") where \(value) was written last")
         }
         try await show("\(value): \(words)", expecting: states)
     }
@@ -62,12 +62,12 @@ struct DemoCacheChapter {
         narrator.result("\(narrator.strong(found.joined(separator: " ")))  \(words)")
         let owners = found.count { $0 == "M" || $0 == "E" }
         guard owners == 0 || owners == 1 && !found.contains("S") else {
-            throw DemoFailure("the copies contradict each other: \(found.joined(separator: " "))")
+            throw LocalFailure("the copies contradict each other: \(found.joined(separator: " "))")
         }
         for (state, expected) in zip(found, states) where state != expected && state != "I" {
             // A new leader of the shard drops all copies, so the next reader has the only one.
             if state == "E", expected == "S" { continue }
-            throw DemoFailure("a node has its copy in state \(state), not \(expected)")
+            throw LocalFailure("a node has its copy in state \(state), not \(expected)")
         }
     }
 
@@ -109,13 +109,13 @@ struct DemoCacheChapter {
         let kept = try await survivor.text("demo/kept")
         let waited = narrator.time(since: killed)
         guard kept == "replicated" else {
-            throw DemoFailure("the replicated write was lost: demo/kept is \(kept ?? "absent")")
+            throw LocalFailure("the replicated write was lost: demo/kept is \(kept ?? "absent")")
         }
         narrator.result("demo/kept  is “replicated” at node-0, read \(waited) after the kill:")
         narrator.say("  nobody answers for a dead owner until its lease expires, in case it is still alive")
         let risky = try await survivor.text("demo/risky")
         guard risky == "first" || risky == "last" else {
-            throw DemoFailure("demo/risky is \(risky ?? "absent"), which is neither of its last two values")
+            throw LocalFailure("demo/risky is \(risky ?? "absent"), which is neither of its last two values")
         }
         let fate = risky == "last" ? "it was written back in time" : "the volatile write died with its owner"
         narrator.result("demo/risky is “\(risky ?? "")”: \(fate)")
@@ -124,7 +124,7 @@ struct DemoCacheChapter {
         let again = try await SynclineClient(endpoints: [victim.client]).closing {
             try await $0.cache.text("demo/kept")
         }
-        guard again == kept else { throw DemoFailure("\(victim.name) reads \(again ?? "nothing") after its return") }
+        guard again == kept else { throw LocalFailure("\(victim.name) reads \(again ?? "nothing") after its return") }
         narrator.result("\(victim.name) is back, with an empty cache, and reads “replicated” too")
     }
 

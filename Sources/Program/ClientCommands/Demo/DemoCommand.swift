@@ -37,39 +37,34 @@ struct DemoCommand: AsyncParsableCommand {
 
     func run() async throws {
         let signals = Signals.terminations()
-        let cluster = try DemoCluster(folder: dataDir, basePort: basePort)
+        let base = try basePort ?? LocalPorts.reserveBase(preferring: [LocalPorts.usualBase])
+        let temporary = dataDir == nil ? try TemporaryFolder() : nil
+        let cluster = try LocalCluster(
+            nodes: LocalCluster.nodes(basePort: base),
+            folder: dataDir ?? temporary?.path ?? ""
+        )
+        let isStaying = Latch()
         let show = Task {
             let tour = DemoTour(cluster: cluster)
             try await tour.run()
             tour.farewell(stays: !noStay)
             if noStay { return }
-            cluster.isStaying.set()
+            isStaying.set()
             try await cluster.watch()
         }
         let signal = await Signals.cancel(show, on: signals)
-        if signal == nil, case .failure(let error) = await show.result {
-            report((error as? HTTPError)?.message ?? error.inWords, cluster)
-            await cluster.stop()
+        try await ensuring {
+            guard signal == nil, case .failure(let error) = await show.result else { return }
+            let message = (error as? HTTPError)?.message ?? error.inWords
+            cluster.report("the demo has failed: \(message)", at: (error as? LocalFailure)?.node)
             throw ExitStatus.failure
+        } cleanUp: {
+            await cluster.stop(grace: .seconds(10))
+            await temporary?.remove()
         }
-        await cluster.stop()
         guard let signal else { return }
-        Console.out("\nall nodes have stopped\(cluster.isTemporary ? " and their data has been removed" : "")")
+        Console.out("\nall nodes have stopped\(temporary == nil ? "" : " and their data has been removed")")
         // After the tour a signal is the normal way to end the demo. Before that, it cuts the tour short.
-        if !cluster.isStaying.isSet { throw ExitCode(128 + signal) }
+        if !isStaying.isSet { throw ExitCode(128 + signal) }
     }
-
-    private func report(_ message: String, _ cluster: DemoCluster) {
-        Console.error("the demo has failed: \(message)")
-        for node in cluster.nodes {
-            Console.note("\n--- the end of \(node.name)'s log ---\n\(cluster.logTail(of: node, lines: 25))")
-        }
-    }
-}
-
-/// A step did not go as the tour describes it.
-struct DemoFailure: Error, CustomStringConvertible {
-    let description: String
-
-    init(_ description: String) { self.description = description }
 }

@@ -6,7 +6,7 @@ import SynclineCommandSupport
 /// The queue chapter of the tour: producers and consumers at work through all nodes, one of which is killed and comes
 /// back, and the books at the end.
 struct DemoQueueChapter {
-    let cluster: DemoCluster
+    let cluster: LocalCluster
     let narrator: DemoNarrator
 
     static let queue = "demo-orders"
@@ -60,7 +60,7 @@ struct DemoQueueChapter {
     }
 
     /// Connects to this node first, and knows all.
-    private func client(of node: DemoNode) -> SynclineClient {
+    private func client(of node: LocalCluster.Node) -> SynclineClient {
         var configuration = SynclineClient.Configuration()
         configuration.beginsWithFirst = true
         let endpoints = Array(cluster.endpoints[node.index...] + cluster.endpoints[..<node.index])
@@ -105,7 +105,7 @@ struct DemoQueueChapter {
         }
     }
 
-    private func disturb(_ victim: DemoNode) async throws {
+    private func disturb(_ victim: LocalCluster.Node) async throws {
         try await Task.sleep(for: Self.killAfter)
         await cluster.kill(victim, narrator)
         try await Task.sleep(for: Self.restartAfter - Self.killAfter)
@@ -122,11 +122,11 @@ struct DemoQueueChapter {
         if books.uncertain > 0 {
             narrator.say("\(books.uncertain) publishes had an unknown outcome and are counted separately.")
         }
-        guard books.confirmed > 0 else { throw DemoFailure("no publish was confirmed") }
-        guard books.lost == 0 else { throw DemoFailure("\(books.lost) confirmed messages were never delivered") }
-        guard books.phantoms == 0 else { throw DemoFailure("\(books.phantoms) messages were never published") }
+        guard books.confirmed > 0 else { throw LocalFailure("no publish was confirmed") }
+        guard books.lost == 0 else { throw LocalFailure("\(books.lost) confirmed messages were never delivered") }
+        guard books.phantoms == 0 else { throw LocalFailure("\(books.phantoms) messages were never published") }
         guard books.unexplained == 0 else {
-            throw DemoFailure("\(books.unexplained) messages were redelivered without a reason")
+            throw LocalFailure("\(books.unexplained) messages were redelivered without a reason")
         }
     }
 }

@@ -7,7 +7,7 @@ import SynclineCommandSupport
 /// is given everything again.
 struct DemoRedisChapter {
     let narrator: DemoNarrator
-    private let cluster: DemoCluster
+    private let cluster: LocalCluster
     private let redisPort: Int
     private let logPath: String
 
@@ -16,12 +16,16 @@ struct DemoRedisChapter {
     /// - Parameter folder: for the data of the nodes.
     init(folder: String, narrator: DemoNarrator) throws {
         self.narrator = narrator
-        let base = try DemoCluster.reserveBase()
+        let base = try LocalPorts.reserveBase()
         // The nodes take 0 to 2, 10 to 12 and 20 to 22 of these.
         redisPort = base + 9
         logPath = "\(folder)/redis.log"
         let settings = ["--memory", "redis", "--redis-url", "redis://127.0.0.1:\(base + 9)"]
-        cluster = try DemoCluster(folder: "\(folder)/over-redis", basePort: base, settings: settings)
+        cluster = try LocalCluster(
+            nodes: LocalCluster.nodes(basePort: base),
+            folder: "\(folder)/over-redis",
+            settings: settings
+        )
     }
 
     func run() async throws {
@@ -36,7 +40,7 @@ struct DemoRedisChapter {
             try await cluster.withCaches { try await tell($0, &redis) }
         } cleanUp: {
             await redis.killAndWait()
-            await cluster.stop()
+            await cluster.stop(grace: .seconds(10))
         }
     }
 
@@ -51,7 +55,7 @@ struct DemoRedisChapter {
         narrator.result("Redis is down, but writes are still confirmed and all nodes read \(narrator.strong("99"))")
         do {
             _ = try await caches[2].get("demo/never-seen")
-            throw DemoFailure("a key that only Redis could know was reported as absent")
+            throw LocalFailure("a key that only Redis could know was reported as absent")
         } catch let refusal as SynclineError {
             narrator.result("reading a key that only Redis could know gives an error, never “absent”:")
             narrator.say("  \(refusal)")
@@ -74,7 +78,7 @@ struct DemoRedisChapter {
     private func read(_ caches: [Cache], _ value: String) async throws {
         for (cache, node) in zip(caches, cluster.nodes) {
             let found = try await cache.text(Self.key)
-            guard found == value else { throw DemoFailure("\(node.name) reads \(found ?? "nothing"), not \(value)") }
+            guard found == value else { throw LocalFailure("\(node.name) reads \(found ?? "nothing"), not \(value)") }
         }
     }
 
@@ -88,7 +92,7 @@ struct DemoRedisChapter {
 
     private func wait(for words: String, _ condition: () async throws -> Bool) async throws {
         if try await waitUntil(within: .seconds(30), condition) { return }
-        throw DemoFailure("the demo timed out after 30 seconds of waiting until \(words); see \(logPath)")
+        throw LocalFailure("the demo timed out after 30 seconds of waiting until \(words); see \(logPath)")
     }
 
     private func startRedis() throws -> ChildProcess {

@@ -6,11 +6,11 @@ import SynclineReplica
 
 /// The guided tour: each step does what it tells and checks that it came out so.
 struct DemoTour {
-    let cluster: DemoCluster
+    let cluster: LocalCluster
     let narrator = DemoNarrator()
     let client: SynclineClient
 
-    init(cluster: DemoCluster) {
+    init(cluster: LocalCluster) {
         self.cluster = cluster
         client = SynclineClient(endpoints: cluster.endpoints)
     }
@@ -20,9 +20,8 @@ struct DemoTour {
         let started = ContinuousClock.now
         try await cluster.start(cluster.nodes)
         for node in cluster.nodes {
-            narrator.say(
-                "\(node.name): process \(cluster.processID(of: node) ?? 0), clients \(node.client), HTTP \(node.http)"
-            )
+            let pid = cluster.process(of: node)?.pid ?? 0
+            narrator.say("\(node.name): process \(pid), clients \(node.client), HTTP \(node.http)")
         }
         narrator.result("they are ready after \(narrator.time(since: started)); data and logs are in \(cluster.folder)")
         try await election()
@@ -139,14 +138,14 @@ struct DemoTour {
             try await erin.close()
             return
         }
-        throw DemoFailure("the deadlock was not detected")
+        throw LocalFailure("the deadlock was not detected")
     }
 
     private func crash() async throws {
         narrator.title("kill -9 of the leader, with a lock held")
         let name = try await defaultShard(at: cluster.nodes[0]).leader
         guard let leader = cluster.nodes.first(where: { $0.name == name }) else {
-            throw DemoFailure("the shard has no leader")
+            throw LocalFailure("the shard has no leader")
         }
         let survivors = cluster.nodes.filter { $0.index != leader.index }
         // Clients of the survivors, so that what is measured is the cluster and not a client's search for a node.
@@ -209,10 +208,10 @@ struct DemoTour {
     private var port: Int { cluster.nodes[0].clientPort }
 
     /// Asks a node about the shard of the default namespace.
-    private func defaultShard(at node: DemoNode) async throws -> ShardView {
+    private func defaultShard(at node: LocalCluster.Node) async throws -> ShardView {
         let shards = try await ClusterRequests.shards([node.http])
         let shard = shards.first { $0.shard == Int(Router.shard(for: "default", count: shards.count).rawValue) }
-        guard let shard else { throw DemoFailure("the shard of the default namespace is missing from the list") }
+        guard let shard else { throw LocalFailure("the shard of the default namespace is missing from the list") }
         return shard
     }
 
@@ -223,11 +222,11 @@ struct DemoTour {
             info = try await client.lockInfo(name)
             return info?.waiters.count ?? 0 >= count
         }
-        guard isWaiting, let info else { throw DemoFailure("nobody waits for \(name)") }
+        guard isWaiting, let info else { throw LocalFailure("nobody waits for \(name)") }
         return info
     }
 
     private func expect(_ condition: Bool, _ message: String) throws {
-        guard condition else { throw DemoFailure(message) }
+        guard condition else { throw LocalFailure(message) }
     }
 }

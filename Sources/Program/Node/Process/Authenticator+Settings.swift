@@ -26,7 +26,9 @@ extension Authenticator {
         }
         adopt(adminTokens: tokens.value)
         tokens.follow(every: settings.reload, on: context.loops[0].loop, logger: .audit) { secret in
-            if let flaw = TokenRules.flaw(ofAdminTokens: secret) { return flaw }
+            if let flaw = TokenRules.flaw(ofAdminTokens: secret, mayBeWeak: settings.allowsWeakAdminToken) {
+                return flaw
+            }
             self.adopt(adminTokens: secret)
             return nil
         }
