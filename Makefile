@@ -32,7 +32,7 @@ LIBRARY_RUN := $(ON_HARNESS) .build-tools/libraries/bin/python -B -m benchmarks.
 LIBRARY_PARTS := libraries frameworks languages
 SOME_TESTS := SYNCLINE_TIER=$${SYNCLINE_TIER:-slow} scripts/swift.sh debug test --skip-build --filter
 CLUSTER_TEST := SYNCLINE_BINARY="$$(realpath "$(BINARY)")" $(SOME_TESTS)
-DAILY := build|run|cluster|test|test-slow|test-deep|check|test-one|core|format|docs|release|help-all
+DAILY := build|dev|run|cluster|test|test-slow|test-deep|check|test-one|core|format|docs|release|help-all
 
 .PHONY: help help-all tools test-build clean-commit
 
@@ -51,10 +51,13 @@ clean-commit:
 		|| { printf 'A release is made from a clean commit. Commit or remove these changes:\n%s\n' "$$changes" >&2; exit 1; }
 
 ##@ Build and run
-.PHONY: build run cluster package release clean
+.PHONY: build dev run cluster package release clean
 
 build: tools ## Build the program, .build/release/syncline.
 	@scripts/swift.sh release build --product syncline
+
+dev: build ## Run a temporary server on loopback until Ctrl-C, and print its URLs (ARGS="--port 0 --nodes 3").
+	@.build/release/syncline dev $(ARGS)
 
 run: build ## Take a guided tour on three real nodes, which then stay up until Ctrl-C (unless ARGS=--no-stay).
 	@.build/release/syncline demo $(ARGS)
