@@ -13,7 +13,7 @@ need() { command -v "$1" >/dev/null || { echo "skipped: $1 is not installed."; e
 swift_files=(--recursive --parallel Package.swift Sources Tests examples/swift/{Package.swift,Sources}
     benchmarks/runs/shop/{Package.swift,Sources})
 # Python that was written with type annotations. Tests need none.
-typed=(scripts/checks)
+typed=(scripts/checks deploy/package/dependencies.py)
 
 case ${1:-} in
     ruff) need ruff; ruff check --quiet ;;
@@ -28,7 +28,7 @@ case ${1:-} in
             benchmarks/runs/{applications,workers,members,collection_figures,valkey_tests,s3_run}.py \
             benchmarks/runs/sqs_clients/*.py
         mypy --strict --ignore-missing-imports benchmarks/runs/programs/*.py
-        mypy --strict --follow-imports=silent --package benchmarks.stages
+        mypy --strict --follow-imports=silent --package benchmarks.stages --module benchmarks.compare.delay
         ;;
     shellcheck)
         need shellcheck
