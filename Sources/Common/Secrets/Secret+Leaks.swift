@@ -5,11 +5,13 @@ extension Secret {
     /// Keeps this process's memory out of core dumps and away from tracers. Returns false if the system refuses.
     package static func forbidDumps() -> Bool { syncline_forbid_dumps() == 0 }
 
-    /// Hides every word that looks like a token or a key. A message about a mistake repeats what was written, and that
-    /// may be a secret in the wrong place, such as where the name of its file belongs.
+    /// Hides the passwords of URLs, and every word that looks like a token or a key. A message about a mistake repeats
+    /// what was written, and that may be a secret in the wrong place, such as where the name of its file belongs.
     package static func masking(_ message: String) -> String {
-        message.split { $0.isWhitespace || "'\"`,:@".contains($0) }.filter(looksRandom)
-            .reduce(message) { $0.replacing($1, with: "(hidden)") }
+        // The examples in our own messages have the word "password" there.
+        let login = #/(?<user>://[^\s:/]*:)(?!password@)\S+@/#
+        return message.split { $0.isWhitespace || "'\"`,:@".contains($0) }.filter(looksRandom)
+            .reduce(message.replacing(login) { "\($0.user)(hidden)@" }) { $0.replacing($1, with: "(hidden)") }
     }
 
     private static func looksRandom(_ word: Substring) -> Bool {

@@ -63,6 +63,15 @@ def test_a_secret_among_the_arguments_of_a_command_is_not_repeated(node, secret)
         assert said and secret not in said, said
 
 
+@pytest.mark.parametrize("login", [f":{SHORT}", f"ada:{SHORT}", f"ada:@{SHORT}"])
+def test_the_password_of_a_url_in_the_wrong_place_is_not_repeated(check, login):
+    url = f"redis://{login}@{HOST}:1"
+    said = run(program(), "cache", "export", f"redis://{HOST}:1", url, status=64).stderr
+    assert f":(hidden)@{HOST}:1" in said and SHORT not in said, said
+    check(SHORT, "--memory", url)
+    assert "user:password@host" in run(program(), "cache", "export", "nonsense", status=64).stderr
+
+
 @pytest.mark.parametrize("secret", [SHORT, *LONG.values()], ids=["short", *LONG])
 def test_a_mistyped_password_of_redis_is_not_repeated(check, secret):
     for flags in ["-redis-password {}", "redis-password={}", "--redis-password= {}", "--redis-password{}",
