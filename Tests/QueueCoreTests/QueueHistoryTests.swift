@@ -70,8 +70,9 @@ struct QueueHistoryTests {
     @Test("a UUID has version 8 and is read only in its own form")
     func uuid() {
         let uuid = MessageUUID(shard: ShardID(0xab), lane: 3, id: MessageID(rawValue: 0x1234_5678_9abc_def0))
-        #expect(uuid.description == "00ab0003-1234-8000-8000-56789abcdef0")
-        #expect(MessageUUID(uuid.description.uppercased()) == uuid)
+        #expect(uuid.text(mark: 0) == "00ab0003-1234-8000-8000-56789abcdef0")
+        #expect(uuid.text(mark: 0xfe_dcba) == "00ab0003-1234-8fed-8cba-56789abcdef0")
+        for mark: UInt32 in [0, 0xfe_dcba] { #expect(MessageUUID(uuid.text(mark: mark).uppercased()) == uuid) }
         #expect(MessageUUID("00ab0003-1234-4000-8000-56789abcdef0") == nil && MessageUUID("12-0") == nil)
     }
 }

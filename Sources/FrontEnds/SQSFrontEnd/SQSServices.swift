@@ -29,6 +29,8 @@ package struct SQSConfiguration: Sendable {
     package var url: String?
     package var isVolumeEncrypted = false
     package var shardCount = 1
+    /// The part of each `MessageId` that differs between clusters.
+    package var clusterMark: UInt32 = 0
     /// The setting `max-message-bytes`.
     package var messageBytes = OutgoingMessage.maxBytes
     package var bodyBytes = 12 << 20

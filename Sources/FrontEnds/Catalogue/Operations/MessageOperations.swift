@@ -79,7 +79,7 @@ enum MessageOperations {
             .takes([name, anyID]) { given in
                 switch try given[anyID] {
                 case .own(let id): try .message(given[name], id)
-                case .uuid(let uuid): try .find(given[name], uuid)
+                case .uuid(let uuid, _): try .find(given[name], uuid)
                 }
             }
             .answers(PeekedMessage.view) { if case .message(let message) = $0 { message } else { nil } }
@@ -137,16 +137,16 @@ extension FieldType<QueueMessageID> {
 
 private enum AnyMessageID: CustomStringConvertible {
     case own(QueueMessageID)
-    case uuid(MessageUUID)
+    case uuid(MessageUUID, text: String)
 
     init(_ text: String, _ field: FieldInfo) throws {
-        self = try MessageUUID(text).map(Self.uuid) ?? .own(FieldType<QueueMessageID>.read(text, field))
+        self = try MessageUUID(text).map { .uuid($0, text: text) } ?? .own(FieldType<QueueMessageID>.read(text, field))
     }
 
     var description: String {
         switch self {
         case .own(let id): id.description
-        case .uuid(let uuid): uuid.description
+        case .uuid(_, let text): text
         }
     }
 }

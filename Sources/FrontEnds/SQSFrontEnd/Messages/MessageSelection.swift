@@ -23,7 +23,7 @@ struct MessageSelection {
         (patterns, self.isFIFO) = (try given.names("MessageAttributeNames"), isFIFO)
     }
 
-    func show(_ message: ReceivedMessage, at site: Site) -> JSONValue {
+    func show(_ message: ReceivedMessage, at site: Site, mark: UInt32) -> JSONValue {
         let (bytes, headers) = (message.content.body, message.content.headers)
         let text = String(xmlText: bytes)
         let body = text ?? Base64.encode(bytes)
@@ -33,7 +33,7 @@ struct MessageSelection {
             if let attribute = MessageAttribute(header, among: headers) { attributes.append(attribute) }
         }
         let fields = Fields(
-            ("MessageId", .string(message.uuid.description)),
+            ("MessageId", .string(message.uuid.text(mark: mark))),
             ("ReceiptHandle", .string(message.delivery.receipt.description)),
             ("MD5OfBody", .string(Cryptography.md5(text == nil ? Array(body.utf8) : bytes).hexadecimal)),
             ("Body", .string(body)),

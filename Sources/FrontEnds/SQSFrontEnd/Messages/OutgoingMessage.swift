@@ -90,9 +90,9 @@ struct OutgoingMessage {
         return stored
     }
 
-    func confirmation(_ uuid: MessageUUID) -> Fields {
+    func confirmation(_ uuid: MessageUUID, mark: UInt32) -> Fields {
         Fields(
-            ("MessageId", .string(uuid.description)),
+            ("MessageId", .string(uuid.text(mark: mark))),
             ("MD5OfMessageBody", .string(Cryptography.md5(message.body).hexadecimal)),
             ("MD5OfMessageAttributes", .text(attributes.digest)),
             ("MD5OfMessageSystemAttributes", .text(system.digest)),

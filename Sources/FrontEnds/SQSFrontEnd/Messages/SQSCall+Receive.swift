@@ -49,7 +49,8 @@ extension SQSCall {
                 attempt { if login.ended.isFired { throw Problem.loginEnded } else { answer([]) } }
             }
         }
-        let fields = Fields(("Messages", .array(messages.map { selection.show($0, at: site) })))
+        let mark = services.configuration.clusterMark
+        let fields = Fields(("Messages", .array(messages.map { selection.show($0, at: site, mark: mark) })))
         guard lease == QueueAttribute.shortestLease else { return answer(fields) }
         // The next receive must find them. If this fails, their leases end by themselves.
         submit(.settle(Settle(queue: queue, receipts: receipts, settlement: .hold(milliseconds: 0)))) { _ in

@@ -43,8 +43,11 @@ extension SQSCall {
             guard case .published(let stored) = try result.succeeded(), stored.count == batch.items.count else {
                 throw Problem.unanswered
             }
-            let shards = services.configuration.shardCount
-            answer(try batch.map { $1.confirmation(stored[$0].id.uuid(in: queue, shardCount: shards)) }.answer)
+            let confirmations = try batch.map { place, message in
+                let uuid = stored[place].id.uuid(in: queue, shardCount: services.configuration.shardCount)
+                return message.confirmation(uuid, mark: services.configuration.clusterMark)
+            }
+            answer(confirmations.answer)
         }
         guard !batch.items.isEmpty else { return try confirm(.queue(.published([]))) }
         submit(

@@ -103,7 +103,7 @@ struct Joiner {
 
     /// Makes one attempt. If it succeeds, this directory's acceptor knows the bootstrap plan.
     private mutating func propose(_ founders: [ClusterNode], to targets: [PeerCaller.Target]) async throws {
-        let id = (0..<BootstrapPlan.clusterIDBytes).map { _ in UInt8.random(in: .min ... .max) }
+        let id = ClusterID.make { UInt8.random(in: .min ... .max) }
         var proposer = BootstrapProposer(
             ballot: directory.acceptor.nextBallot(above: rival),
             plan: BootstrapPlan(clusterID: id, founders: founders, terms: own.terms)

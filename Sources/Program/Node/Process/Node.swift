@@ -194,6 +194,7 @@ struct Node: Sendable {
         configuration.url = settings.sqsURL
         configuration.isVolumeEncrypted = settings.isVolumeEncrypted
         configuration.shardCount = settings.shards
+        configuration.clusterMark = ClusterID.mark(of: services.context.directory.identity.clusterID)
         configuration.messageBytes = settings.maxMessageBytes
         configuration.bodyBytes = http.configuration.messagesBodyBytes
         configuration.budget = http.configuration.budget

@@ -91,7 +91,7 @@ package final class DataDirectory: Sendable {
         } else {
             try expectNoLog(path, files)
             identity = NodeIdentity(
-                clusterID: clusterID ?? (0..<16).map { _ in UInt8(truncatingIfNeeded: random.next()) },
+                clusterID: clusterID ?? ClusterID.make { UInt8(truncatingIfNeeded: random.next()) },
                 nodeName: nodeName,
                 shardCount: shardCount,
                 incarnation: 0,
