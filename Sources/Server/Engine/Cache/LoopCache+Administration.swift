@@ -190,6 +190,9 @@ extension LoopCache {
         )
     }
 
+    /// Each slot is a round trip, so this bounds the time of a page.
+    private static var slotsPerPage: Int { 16 }
+
     /// Slot by slot.
     func scan(
         cursor: UInt64,
@@ -247,6 +250,10 @@ extension LoopCache {
             // The walk has not come far enough for a client's cursor to tell: it would begin there again.
             if next != 0, after <= page.next {
                 return self.scan(slot, database, only: type, from: next, count, page, completion)
+            }
+            // As in Redis, a page that is large enough for a small database has all its keys.
+            if next == 0, after != 0, page.keys.count < count, !(slot + 1).isMultiple(of: Self.slotsPerPage) {
+                return self.scan(slot + 1, database, only: type, from: 0, count, page, completion)
             }
             completion(.success(CachePage(keys: page.keys, next: after)))
         }
