@@ -105,7 +105,8 @@ package struct ConnectionOptions: ParsableArguments {
         name: .customLong("endpoint"),
         help: ArgumentHelp(
             "A node to connect to. Name several to survive the loss of one. The default is the comma-separated list "
-                + "in SYNCLINE_ENDPOINTS, or the local node (SYNCLINE_HOST, SYNCLINE_CLIENT_PORT; 127.0.0.1:7700).",
+                + "in SYNCLINE_ENDPOINTS, or the local node (SYNCLINE_HOST, SYNCLINE_CLIENT_PORT; 127.0.0.1:7700). "
+                + "A URL may not contain a password, which belongs in SYNCLINE_AUTH_TOKEN.",
             valueName: "host:port"
         )
     )

@@ -169,6 +169,8 @@ def test_the_ports_and_settings_are_those_that_were_asked_for(temporary):
     (["--host", "0.0.0.0"], 64, "does not take --host"),
     (["--password", "two\nlines"], 64, "--password must be one line"),
     (["--cache-store-polcy", "allkeys-lru"], 64, "did you mean --cache-store-policy"),
+    (["--requirepass", "secret"], 64, "use --password"),
+    (["--maxmemory=100mb"], 64, "use --cache-store-bytes"),
     (["--data-dir", "/dev/null/data"], 1, "Not a directory"),
 ])
 def test_a_mistake_is_told_and_leaves_nothing(temporary, flags, status, words):
@@ -181,6 +183,42 @@ def test_a_port_that_is_taken_is_named(flag):
     with socket.create_server((HOST, port := free_port())):
         said = run(program(), "dev", "--port", 0, flag, port, status=1).stderr
     assert f"port {port} cannot be used" in said and f"{flag} 0" in said, said
+
+
+def test_one_port_for_both_protocols_is_refused():
+    port = free_port()
+    assert "another --http-port" in run(program(), "dev", "--port", port, "--http-port", port, status=1).stderr
+
+
+@pytest.mark.needs("setpriv")
+def test_a_folder_that_cannot_be_written_is_named(tmp_path):
+    (folder := tmp_path / "data").mkdir(0o555)
+    without_privileges = ["setpriv", "--bounding-set=-all"] if os.geteuid() == 0 else []
+    said = run(*without_privileges, program(), "dev", "--port", 0, "--data-dir", folder, status=1).stderr
+    assert f"cannot write to {folder}" in said, said
+
+
+def test_message_ids_differ_between_clusters_but_stay_in_one_of_an_earlier_release(dev):
+    def first_id(*flags):
+        [node] = dev(*flags).nodes
+        queue = Queue(Endpoint(int(node["http_url"].rpartition(":")[2])).client(), "jobs").create()
+        sent = queue.send()["MessageId"]
+        same(queue.take()["MessageId"], sent)
+        assert client(node).execute_command("QUEUE.GET", "jobs", sent)
+        return sent
+
+    assert first_id()[14:23] != first_id()[14:23]
+    same(first_id("--cluster-id", "ab" * 16)[14:23], "8000-8000")
+
+
+def test_one_page_of_scan_has_all_keys_of_a_small_database(dev):
+    cache = client(dev().nodes[0])
+    cache.mset(dict.fromkeys(names := [f"user:{number}" for number in range(100)], "Ada"))
+    cursor, found = cache.scan(count=1000)
+    same((cursor, sorted(found)), (0, sorted(names)))
+    cursor, found = cache.scan(count=10)
+    assert cursor != 0 and len(found) < 30
+    same(sorted(cache.scan_iter(count=10)), sorted(names))
 
 
 def test_a_node_that_cannot_start_shows_its_log(dev, tmp_path):

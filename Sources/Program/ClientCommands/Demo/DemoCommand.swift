@@ -27,7 +27,7 @@ struct DemoCommand: AsyncParsableCommand {
     @Option(
         help: ArgumentHelp(
             "The first node's client port. With 7700, the nodes use 7700-7702, 7710-7712 and 7720-7722. By "
-                + "default free ports are chosen.",
+                + "default they use these if they are free, and otherwise other free ports.",
             valueName: "port"
         )
     )

@@ -24,6 +24,14 @@ struct DevCommand: AsyncParsableCommand {
         "node-id", "host", "peers", "seeds", "client-port", "peer-port", "advertise", "data-pool", "config", "tls",
         "tls-cert", "tls-server-cert",
     ]
+    /// What to do about the flags that are usually given to `redis-server` and `redis-cli`.
+    private static let redisFlags = [
+        "-p": "use --port", "--requirepass": "use --password", "--dir": "use --data-dir",
+        "--maxmemory": "use --cache-store-bytes", "--maxmemory-policy": "use --cache-store-policy",
+        "--save": "leave it out, since every write is logged",
+        "--appendonly": "leave it out, since every write is logged",
+        "--bind": "leave it out, since the nodes listen on loopback", "--daemonize": "end the command with & instead",
+    ]
 
     @Option(
         help: ArgumentHelp(
@@ -76,6 +84,10 @@ struct DevCommand: AsyncParsableCommand {
         let names = settings.map { $0.prefix { $0 != "=" } }
         if let own = Self.ownSettings.first(where: { names.contains("--\($0)") }) {
             throw ValidationError("syncline dev does not take --\(own); use syncline node for such a node")
+        }
+        for name in names {
+            guard let remedy = Self.redisFlags[String(name)] else { continue }
+            throw ValidationError("\(name) is a flag of Redis; \(remedy)")
         }
     }
 
@@ -148,6 +160,9 @@ struct DevCommand: AsyncParsableCommand {
             let offset = index * LocalPorts.stride
             if port != 0 { chosen[index].clientPort = try free(port + offset, flag: "--port") }
             if firstHTTPPort != 0 { chosen[index].httpPort = try free(firstHTTPPort + offset, flag: "--http-port") }
+        }
+        guard Set(chosen.map(\.clientPort)).isDisjoint(with: chosen.map(\.httpPort)) else {
+            throw LocalFailure("a port would serve both Redis clients and HTTP\n  → choose another --http-port")
         }
         return chosen
     }

@@ -77,6 +77,10 @@ final class LocalCluster: Sendable {
     /// Starts nodes and waits until they are ready to serve.
     func start(_ nodes: [Node]) async throws {
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        // A log that cannot be opened would otherwise look like a program that cannot be run.
+        guard access(folder, W_OK | X_OK) == 0 else {
+            throw LocalFailure("cannot write to \(folder): \(String(cString: strerror(errno)))")
+        }
         for node in nodes { try launch(node) }
         for node in nodes { try await waitUntilReady(node) }
     }
