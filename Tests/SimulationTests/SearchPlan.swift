@@ -120,7 +120,7 @@ struct SearchPlan: CustomTestStringConvertible {
         Self("readers", reaches: [.shareConfirmed]),
         Self("io-threads", reaches: [.cacheWritten, .waitGranted]),
         Self("application", reaches: [.lockTaken, .orderReceived]),
-        Self("collections", reaches: [.commitDone, .draftAtHome]),
+        Self("collections", seeds: 12, reaches: [.commitDone, .draftAtHome]),
         Self("collections-moving", reaches: [.commitDone]),
         Self("blocking-pops", reaches: [.popWaited, .popAbandoned]),
         Self("commands", seeds: 8, reaches: [.everyCommandServed, .doubtResolved, .subscriberClosed]),
