@@ -229,6 +229,25 @@ struct RESPPipelineTests {
         #expect(!talk.isOpen)
     }
 
+    @Test(
+        "a subscriber is read while at most 32 MiB of messages and 8 MiB of answers wait for it",
+        arguments: [(31, 0, true), (33, 0, false), (16, 7, true), (0, 9, false)]
+    )
+    func subscriberThatIsBehind(messages: Int, answers: Int, isKept: Bool) throws {
+        let world = CacheWorld()
+        let listener = try CacheTalk(world)
+        let publisher = try CacheTalk(world)
+        try listener.say("SUBSCRIBE early")
+        listener.channel.isWritable = false
+        listener.channel.pipeline.fireChannelWritabilityChanged()
+        let mebibyte = String(repeating: "a", count: 1 << 20)
+        for _ in 0..<messages { try publisher.say(words: "PUBLISH", "early", mebibyte) }
+        for _ in 0..<answers where listener.isOpen { try listener.say(words: "PING", mebibyte) }
+        try #require(listener.isOpen == isKept)
+        if isKept { try listener.say("SUBSCRIBE late") }
+        #expect(try publisher.say("PUBLISH late result") == (isKept ? ":1/" : ":0/"))
+    }
+
     @Test("pushed events that nobody reads end the connection at the bound")
     func slowReader() throws {
         let talk = try Conversation(RESPServerConfiguration(outboundBytes: 10_000))

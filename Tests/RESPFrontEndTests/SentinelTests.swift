@@ -44,6 +44,22 @@ struct SentinelTests {
         #expect(talk.isOpen == hasAsked)
     }
 
+    @Test func offersOfAReplicaAreRememberedForABoundedNumberOfHosts() throws {
+        let seekers = ReplicaSeekers()
+        let now = world.loop.now
+        let clients = try (0...4_096).map { number in
+            let channel = EmbeddedChannel(loop: world.loop)
+            try channel.connect(to: SocketAddress(ipAddress: "127.0.\(number / 256).\(number % 256)", port: 9)).wait()
+            return ClientEntry(id: UInt64(number), channel: channel, now: now)
+        }
+        for client in clients.dropLast() { seekers.noteOffer(to: client, at: now) }
+        #expect(clients.count { seekers.hasFollowedOffer($0, at: now) } == 4_096)
+        let newest = try #require(clients.last)
+        seekers.noteOffer(to: newest, at: now)
+        #expect(seekers.hasFollowedOffer(newest, at: now))
+        #expect(clients.count { seekers.hasFollowedOffer($0, at: now) } <= 4_096)
+    }
+
     @Test func onlyItsSubscribersHearOfEachSwitch() throws {
         let talk = try CacheTalk(world)
         let other = try CacheTalk(world)
