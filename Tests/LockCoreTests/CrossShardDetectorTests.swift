@@ -172,6 +172,24 @@ struct CrossShardDetectorTests {
         #expect(shards.search().isEmpty)
     }
 
+    @Test("a link to a request does not lead to another shard's request with the same id")
+    func sameRequestID() {
+        var shards = Shards()
+        for owner in ["holder", "updater", "first", "second"] { shards.worlds[0].open("n0/\(owner)", owner: owner) }
+        for owner in ["second", "other"] { shards.worlds[1].open("n1/\(owner)", owner: owner) }
+        shards.worlds[0].acquire("n0/holder", "a")
+        shards.worlds[1].acquire("n1/second", "b")
+        shards.worlds[1].index = shards.worlds[0].index
+        shards.worlds[0].acquire("n0/updater", "a", .update, wait: .forever)
+        shards.worlds[1].acquire("n1/other", "b", wait: .forever)
+        for owner in ["first", "second"] { shards.worlds[0].acquire("n0/\(owner)", "a", .shared, wait: .forever) }
+        let twin = LockWorld.request(shards.worlds[1].index)
+        #expect(shards.worlds[0].state.ownerWaits().contains { $0.holder == "" && $0.through.last?.request == twin })
+        shards.report(0)
+        shards.report(1)
+        #expect(shards.search().isEmpty)
+    }
+
     @Test("a wait through a session without an owner counts; the version says when to report")
     func transitive() {
         var world = LockWorld()

@@ -231,9 +231,10 @@ package struct CrossShardDetector: Sendable {
     }
 
     /// Does the agent that `edge` waits for wait itself in `next`? A session is one agent, and with it the sessions of
-    /// the same owner in other namespaces.
+    /// the same owner in other namespaces. A link stays in its shard, since other shards use the same request ids.
     private static func joins(_ edge: Edge, _ next: Edge) -> Bool {
-        edge.wait.linkedRequest == next.wait.request || edge.wait.holderSession == next.wait.edge.session
+        (edge.shard == next.shard && edge.wait.linkedRequest == next.wait.request)
+            || edge.wait.holderSession == next.wait.edge.session
             || (edge.wait.holder == next.wait.waiter
                 && edge.wait.holderSession.namespace != next.wait.edge.session.namespace)
     }

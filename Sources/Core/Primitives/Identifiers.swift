@@ -70,8 +70,8 @@ package struct LogIndex: Hashable, Comparable, Sendable, CustomStringConvertible
     package var description: String { "\(rawValue)" }
 }
 
-/// Names one client request across retries and nodes: the node incarnation it entered at and a number that
-/// rises by one with each request of that incarnation (RIFL, SOSP'15, calls it an RPC identifier).
+/// Names one client request within its shard, across retries and nodes: the node incarnation it entered at and a number
+/// that rises with each request of that incarnation to the shard (RIFL, SOSP'15, calls it an RPC identifier).
 package struct RequestID: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let origin: UInt64
     package let number: UInt64
