@@ -213,6 +213,15 @@ package struct ReplicaEffects: Sendable {
 
     package init() {}
 
+    /// Removes what the node would have lost anyway, had it been sent before their link broke.
+    package mutating func removeMessages(to node: NodeID) {
+        sendNow.removeAll { $0.to == node }
+        sendAfterPersist.removeAll { $0.to == node }
+        notes.removeAll { $0.to == node }
+        replies.removeAll { $0.to == node }
+        cacheNotices.removeAll { $0.to.node == node }
+    }
+
     package mutating func removeAll() {
         // The log's thread has it.
         persist = []

@@ -11,9 +11,10 @@ package enum Mail: Sendable {
     case reply(ShardID, RequestID, RoutedReply, from: NodeID)
     case leader(ShardID, NodeID?)
     case events(ShardID, [LockEvent], from: NodeID)
-    case outbox(NodeID, [PeerMessage])
+    /// The messages of a loop with shards, and the version that it knows of their receiver.
+    case outbox(NodeID, [PeerMessage], version: UInt16?)
     /// The messages of an I/O thread, which leave in the frame of the next turn.
-    case requests(NodeID, [PeerMessage])
+    case requests(NodeID, [PeerMessage], version: UInt16?)
     case peerConnected(NodeID, version: UInt16)
     case peerDisconnected(NodeID)
     case durable(batch: UInt64)

@@ -164,9 +164,9 @@ package final class NodeContext: @unchecked Sendable {
         if loop === loops[0] {
             links.send(messages, to: node)
         } else if loop.hasShards {
-            loops[0].post(.outbox(node, messages))
+            loops[0].post(.outbox(node, messages, version: loop.lastPeerVersions[node]))
         } else {
-            loops[0].post(.requests(node, messages))
+            loops[0].post(.requests(node, messages, version: loop.lastPeerVersions[node]))
         }
     }
 

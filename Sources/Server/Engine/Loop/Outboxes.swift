@@ -15,6 +15,8 @@ struct Outboxes {
         boxes[place].messages.append(message)
     }
 
+    mutating func removeMessages(to node: NodeID) { boxes.removeAll { $0.node == node } }
+
     mutating func removeMessages() {
         for place in boxes.indices { boxes[place].messages.clear(keeping: Self.keptBytes) }
     }

@@ -216,6 +216,20 @@ extension ShardLoop {
 
     func enqueue(_ message: consuming PeerMessage, to node: NodeID) { outboxes.append(message, to: node) }
 
+    /// Whether the node has come back as an older program, which would close the link on what was meant for the newer.
+    func isDowngraded(_ node: NodeID, from version: UInt16?) -> Bool {
+        #if PLANTED_BUGS
+            if context.configuration.plantedBug == .downgradeIgnored { return false }
+        #endif
+        return lastPeerVersions[node] ?? 0 < version ?? 0
+    }
+
+    func discardMessages(to node: NodeID) {
+        for case .some(let replica) in hosted { replica.gathered.removeMessages(to: node) }
+        for batch in inFlight.keys { inFlight.modify(batch) { $0.messages.removeAll { $0.to == node } } }
+        outboxes.removeMessages(to: node)
+    }
+
     private func transmit() {
         swap(&outboxes, &spare.outboxes)
         for (node, messages) in spare.outboxes.boxes where !messages.isEmpty {

@@ -41,6 +41,8 @@ package final class ShardLoop: @unchecked Sendable {
     var routerEffects = RouterEffects()
     var callers = SlotTable<(Response) -> Void>()
     var peerVersions = PeerVersions()
+    /// The same, but kept while a link is down.
+    private(set) var lastPeerVersions = PeerVersions()
     /// For cancellation: where a caller's request went.
     var routes: [RequestHandle: WaitRoute] = [:]
     var watches = WatchTable()
@@ -284,8 +286,10 @@ package final class ShardLoop: @unchecked Sendable {
             router.leaderChanged(shard, to: leader, now: clock.now(), into: &routerEffects)
             scheduleTurn()
         case .events(let shard, let events, let source): tellWatchers(events, of: shard, from: source)
-        case .outbox(let node, let messages): context.links.send(messages, to: node)
-        case .requests(let node, let messages):
+        case .outbox(let node, let messages, let version):
+            if !isDowngraded(node, from: version) { context.links.send(messages, to: node) }
+        case .requests(let node, let messages, let version):
+            guard !isDowngraded(node, from: version) else { return }
             for message in messages { enqueue(message, to: node) }
             scheduleTurn()
         case .peerConnected(let node, let version): peerConnected(node, version: version)
@@ -296,6 +300,8 @@ package final class ShardLoop: @unchecked Sendable {
     }
 
     func peerConnected(_ node: NodeID, version: UInt16) {
+        let earlier = exchange(&lastPeerVersions[node], with: version)
+        if isDowngraded(node, from: earlier) { discardMessages(to: node) }
         peerVersions[node] = version
         upkeep?.peerConnected(node, version: version)
         if index == 0 { context.onChannels(nil, node) }

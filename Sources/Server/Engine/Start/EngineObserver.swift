@@ -26,6 +26,8 @@ package protocol EngineObserver: AnyObject {
     package enum PlantedEngineBug: String, Sendable {
         /// The messages that must wait for the log's sync are sent at once.
         case sentBeforeSync
+        /// What waited for a node is sent although the node has come back as an older program.
+        case downgradeIgnored
         /// Old snapshots are removed before the log has recorded the new one.
         case snapshotRemovedEarly
         /// A `local` write is answered before the journal's sync.
