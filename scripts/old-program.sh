@@ -9,7 +9,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-last_release=177d170
+last_release=551dac1
 earlier_releases=(fb1f45c a4bfde6)
 may_build=true
 options=()

@@ -19,7 +19,7 @@ from support.pods import BRIDGE
 
 # This commit has the last chart whose number of nodes was fixed.
 FIXED_MEMBERS = "532d65c"
-RELEASED = "177d170"
+RELEASED = "551dac1"
 DEBUG = {"settings": {"log-level": "debug"}}
 ZONE = "topology.kubernetes.io/zone"
 

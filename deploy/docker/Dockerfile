@@ -19,7 +19,7 @@ RUN groupadd --system --gid 10001 syncline \
     && install -d -o syncline -g syncline -m 0750 /var/lib/syncline
 
 LABEL org.opencontainers.image.title=Syncline org.opencontainers.image.licenses=Apache-2.0 \
-    org.opencontainers.image.version=0.14.0
+    org.opencontainers.image.version=0.15.0
 COPY LICENSE /usr/share/doc/syncline/LICENSE
 
 # The operator sets SYNCLINE_SEEDS or SYNCLINE_PEERS, and either certificates and a token or SYNCLINE_INSECURE. Without

@@ -8,7 +8,7 @@ package enum PeerFeature: Sendable {
     case zones, sharedSets, databases, changeFeeds, pulses, reluctanceReasons, storeTerms, memoryReluctance
     case peeks, sharedHolds, collections, pieces, storeReports, writeReports, slotMoves, storedReads, activity
 
-    package static let newestVersion: UInt16 = 18
+    package static let newestVersion: UInt16 = 19
 
     /// The first version that has the feature.
     package var version: UInt16 {
@@ -31,6 +31,7 @@ package enum PeerFeature: Sendable {
         case .peeks, .sharedHolds: 16
         case .collections: 17
         case .rules(.tenth), .pieces, .storeReports, .writeReports, .slotMoves, .storedReads, .activity: 18
+        case .rules(.eleventh): 19
         }
     }
 }

@@ -30,8 +30,10 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable, CaseIterable {
     /// system shard records which leases are short. A message that fails at an SQS client goes behind those that have
     /// waited, and one that was lost with its consumer has its last attempt alone. A receive can be recalled.
     case tenth = 10
+    /// The rules of version 0.15.0.
+    case eleventh = 11
 
-    package static let newest: RuleSet = .tenth
+    package static let newest: RuleSet = .eleventh
 
     package static func < (one: RuleSet, other: RuleSet) -> Bool { one.rawValue < other.rawValue }
 }

@@ -12,7 +12,7 @@ from support.released_data import BACKUP, FLAGS, set_clocks, state, three_nodes,
 pytestmark = pytest.mark.needs("c-compiler")
 
 ARCHIVES = sorted(path.name for path in RELEASED.glob("data-*"))
-OF_RELEASES = [f"data-{commit}.tar.xz" for commit in ("51e23a5", "fb1f45c", "a4bfde6", "177d170")]
+OF_RELEASES = [f"data-{commit}.tar.xz" for commit in ("51e23a5", "fb1f45c", "a4bfde6", "177d170", "551dac1")]
 WITHOUT_BACKUP = [f"data-{commit}.tar.xz" for commit in ("51e23a5", "c75f07f", "f8239c2", "85d7c6d")]
 # A restore ends sessions and deliveries, and the key `onlocal` was written after the backup.
 NOT_RESTORED = {"tokens held", "x is taken", "update lock", "leader", "jobs", "receipt", "local", "count"}

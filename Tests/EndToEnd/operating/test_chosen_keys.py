@@ -200,7 +200,7 @@ def test_a_backup_of_each_format_is_read(node, number):
     client.must("QUEUE.DELETE", "work")
 
 
-@pytest.mark.parametrize("commit", ["fb1f45c", "a4bfde6", "177d170", "0.14.0"])
+@pytest.mark.parametrize("commit", ["fb1f45c", "a4bfde6", "177d170", "551dac1"])
 def test_the_backup_of_each_release_is_read(node, tmp_path, commit):
     with tarfile.open(RELEASED / f"data-{commit}.tar.xz") as archive:
         for name in BACKUP, CACHE_KEYS:

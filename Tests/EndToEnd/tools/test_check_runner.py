@@ -73,7 +73,7 @@ def test_ci_elsewhere_names_what_it_skips_and_builds_no_release(tmp_path, monkey
     tiers.set_up_real_processes(checks)
     results = forbid_skips(checks.results, allowed_skips((ROOT / ".ci/allowed-skips").read_text()))
     assert [result.outcome for result in results] == ["skipped", "passed", "skipped", "skipped", "skipped"], results
-    assert "Swift 6.3.99" in results[0].detail and "177d170" in results[-1].detail
+    assert "Swift 6.3.99" in results[0].detail and "551dac1" in results[-1].detail
 
 
 def test_a_step_that_raises_or_finds_nothing_has_failed():

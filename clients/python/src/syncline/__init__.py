@@ -17,7 +17,7 @@ from ._core.lease import State
 from ._core.messages import Message, Reject
 from ._threaded import Client, Grant, Lock, Queue, Session, Worker
 
-__version__ = "0.14.0"
+__version__ = "0.15.0"
 
 __all__ = [
     "AccessError", "Client", "Deadlock", "Error", "Grant", "Leader", "LeaseLost", "Lock", "LockLost", "Message",
