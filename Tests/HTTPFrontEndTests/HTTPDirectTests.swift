@@ -129,19 +129,37 @@ extension HTTPTests {
     func date(second: Int, text: String) { #expect(HTTPDate.text(second) == text) }
 
     /// The handlers of a connection without its bytes, and the cluster behind them.
-    private static func channel() throws -> (EmbeddedChannel, FakePort) {
+    private static func channel(budget: RequestBudget = RequestBudget()) throws -> (EmbeddedChannel, FakePort) {
         let channel = EmbeddedChannel()
         let loop = channel.embeddedEventLoop
         let port = FakePort(eventLoop: loop) { answer($0) }
         let (requests, cache) = (NIOLoopBound(port, eventLoop: loop), NIOLoopBound(CacheModelPort(), eventLoop: loop))
         let table = table(AsyncRequests(loops: [loop], cache: { _ in cache.value }) { _ in requests.value })
-        let exchanges = HTTPExchangeHandler(delegate: .silent, budget: RequestBudget())
+        let exchanges = HTTPExchangeHandler(delegate: .silent, budget: budget)
         let connection = HTTPConnectionHandler(delegate: .silent, configuration: HTTPConfiguration())
         try channel.pipeline.syncOperations.addHandlers([
             exchanges, connection,
             HTTPDirectHandler(exchanges, connection, HTTPAdmission(channel, nil), table: { table }),
         ])
         return (channel, port)
+    }
+
+    @Test("a request with a large body waits for the commit window, and the one behind it for that request")
+    func commitWindow() throws {
+        let budget = RequestBudget()
+        let (channel, port) = try Self.channel(budget: budget)
+        port.answer = { _ in .lock(.released(left: 0)) }
+        var ticket = budget.commits.take(8 << 20)
+        let head = HTTPRequestHead(version: .http1_1, method: .POST, uri: "/v1/locks/a/release", headers: ["Host": "x"])
+        for blanks in [CommitWindow.freeBytes, 0] {
+            let body = ByteBuffer(string: #"{"session": "s"}"# + String(repeating: " ", count: blanks))
+            for part in [HTTPServerRequestPart.head(head), .body(body), .end(nil)] { try channel.writeInbound(part) }
+        }
+        channel.embeddedEventLoop.run()
+        #expect(ticket != nil && port.requests.isEmpty)
+        ticket = nil
+        channel.embeddedEventLoop.run()
+        #expect(port.requests.count == 2)
     }
 
     @Test("requests that are refused at once do not nest, however many have come behind one that took its time")

@@ -10,12 +10,12 @@ import Testing
 
 @Suite("Runs of SETs and hits")
 struct PlainRunTests {
-    @Test("a pipeline has about 8 MiB of writes under way", arguments: ["SET", "APPEND", "MSET"])
+    @Test("a pipeline has a bounded part of its writes under way", arguments: ["SET", "APPEND", "MSET"])
     func bytesInFlight(command: String) throws {
         let talk = try CacheTalk()
         talk.cache.holds = true
-        for key in 0..<12 { try talk.say(words: command, "k\(key)", String(repeating: "x", count: 1 << 20)) }
-        #expect((8...9).contains(talk.cache.held.count))
+        for key in 0..<12 { try talk.say(words: command, "k\(key)", String(repeating: "x", count: 300 << 10)) }
+        #expect(talk.cache.held.count == 4)
         talk.cache.holds = false
         talk.cache.completeAll()
         #expect(try talk.heardLater().split(separator: "/").count == 12)

@@ -41,6 +41,10 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
     private var contexts: (own: ChannelHandlerContext, encoder: ChannelHandlerContext)?
     /// What came after the request that is being answered.
     private var waiting = CircularBuffer<Arrival>()
+    /// The size of that request's body, and its place in the line for the commit window or its ticket.
+    private var bodyBytes = 0
+    private var place: CommitWindow.Place?
+    private var ticket: CommitWindow.Ticket?
     private var isReadHeld = false
     private var isProceeding = false
     private var hasAnswered = false
@@ -59,6 +63,8 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
 
     func handlerRemoved(context: ChannelHandlerContext) {
         contexts = nil
+        place = nil
+        ticket = nil
         lingering?.cancel()
         signal.fire()
     }
@@ -118,11 +124,16 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
     private func pass(_ arrival: Arrival, _ context: ChannelHandlerContext) {
         switch arrival {
         case .part(let part):
-            if case .head(let head) = part {
+            switch part {
+            case .head(let head):
                 if let refusal = head.refusal { return refuse(refusal, isHead: head.method == .HEAD, context) }
                 exchange = HTTPExchange(head)
+                bodyBytes = 0
+            case .body(let bytes): bodyBytes += bytes.readableBytes
+            case .end:
+                exchange?.isReceived = true
+                if bodyBytes >= CommitWindow.freeBytes, exchange?.isAnswered == false, !enterWindow(context) { return }
             }
-            if case .end = part { exchange?.isReceived = true }
             context.fireChannelRead(wrapInboundOut(part))
             proceed(context)
         case .malformed(let error):
@@ -142,13 +153,27 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
         }
     }
 
+    /// Nobody begins a request before its end, so a large one waits here. Returns false if it has to.
+    private func enterWindow(_ context: ChannelHandlerContext) -> Bool {
+        ticket = budget.commits.take(bodyBytes)
+        guard ticket == nil else { return true }
+        place = budget.commits.wait(for: bodyBytes, on: context.eventLoop) { [weak self] ticket in
+            guard let self, place.take() != nil else { return }
+            if exchange?.isAnswered == false { self.ticket = ticket }
+            context.fireChannelRead(wrapInboundOut(.end(nil)))
+            context.fireChannelReadComplete()
+            proceed(context)
+        }
+        return false
+    }
+
     /// Goes on to the next request when the last has been read and answered. One that is answered at once comes back
     /// here from within, where nothing is done: many of them would nest.
     private func proceed(_ context: ChannelHandlerContext) {
         guard !isProceeding else { return }
         isProceeding = true
         var hasPassed = false
-        while let last = exchange, last.isReceived, last.isAnswered {
+        while let last = exchange, last.isReceived, last.isAnswered, place == nil {
             exchange = nil
             while exchange?.isReceived != true, let next = waiting.popFirst() {
                 hasPassed = true
@@ -227,6 +252,7 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
 
     private func answered(_ context: ChannelHandlerContext) {
         hasAnswered = true
+        ticket = nil
         exchange?.isAnswered = true
         guard let exchange, exchange.isLast else { return proceed(context) }
         finish(exchange.isReceived && waiting.isEmpty ? .all : .output, context)

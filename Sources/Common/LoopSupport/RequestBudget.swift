@@ -9,6 +9,7 @@ package final class RequestBudget: Sendable {
     package static let unit = 64 << 10
     static let maxBytes = 2 << 30
 
+    package let commits = CommitWindow()
     private let units: Budget
     private let loops = Mutex<[ObjectIdentifier: NIOLoopBound<LoopTurns>]>([:])
 

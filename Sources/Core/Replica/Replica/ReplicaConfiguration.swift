@@ -16,7 +16,7 @@ package struct ReplicaConfiguration: Sendable {
     package var snapshotLogBytes = 16 << 20
     /// Bytes of publishes to one queue that wait to be committed; with more of them it alone is refused as busy, and
     /// its shard goes on serving the others.
-    package var maxUncommittedBytesPerQueue = 16 << 20
+    package var maxUncommittedBytesPerQueue = 32 << 20
     package var home = HomeConfiguration()
     /// The bytes that the store may hold in all replicas of a node.
     package var maxCacheBytes = Int.max

@@ -217,7 +217,8 @@ extension RESPConnectionHandler {
                 takesPlainCommands,
                 tracker == nil, !replies.hasWaiting, !isClosing, !failover.isStranded,
                 !services.configuration.isPipelineStrict,
-                case let order = Ordering(.cache, of: ""), mayStart(order), let cache
+                case let order = Ordering(.cache, of: ""), mayStart(order), let cache,
+                takeWindow(bytes: min(bytes.count, max(first.end, Self.runBytes)))
             else { return false }
             let most = min(
                 PlainRun.maxCommands,
@@ -246,7 +247,10 @@ extension RESPConnectionHandler {
                 next = RESPPlainCommand(bytes, at: command.end, limits)
             }
             isAdvancing = wasAdvancing
-            guard run.count > 0 else { return false }
+            guard run.count > 0 else {
+                replies.dropTicket()
+                return false
+            }
             drop(run.count, bytes: last.end, last: last.id)
             count(.get, calls: run.count - run.writes.count, since: run.arrived)
             replies.start(run, order: order)

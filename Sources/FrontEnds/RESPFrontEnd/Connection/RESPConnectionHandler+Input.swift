@@ -3,6 +3,7 @@ import NIOCore
 import SynclineCacheCore
 import SynclineCatalogue
 import SynclineFormats
+import SynclineLoopSupport
 import SynclinePorts
 import SynclineQueueCore
 import SynclineRESP
@@ -30,6 +31,8 @@ extension RESPConnectionHandler {
                     input.stopClock()
                     if gate.isScreening { screen(command) } else { accept(command) }
                     if replies.hasWaiting { replies.weighLast(bytes: command.keptBytes, in: budget) }
+                    // A large write joins the line at once, so that nothing more is taken behind it.
+                    if window.arrivingBytes >= CommitWindow.freeBytes { advance() }
                     if input.parser.bufferedBytes > 0 { giveWayIfDue(since: &began) }
                 }
             } catch {
@@ -69,6 +72,7 @@ extension RESPConnectionHandler {
                 return named == .exec && transaction != nil ? refuseExec() : refuse(named, error.line)
             }
             if let refusal = refusal(of: id) { return refuse(id, refusal) }
+            window.arrivingBytes = command.keptBytes
             if id.has(.ofLibraries) { hasUsedRedisFeatures = true }
             if id.has(.needsLease) {
                 hasUsedKeys = true
@@ -133,12 +137,15 @@ extension RESPConnectionHandler {
 
     private func accept(_ id: CommandID, _ operation: QueueOperation, _ shape: QueueShape) {
         let order = Ordering(operation)
-        admit(id, if: mayStart(order), else: .operation(operation, order, shape)) { start(operation, order, shape) }
+        admit(id, mayWrite: order.kind == .publish, if: mayStart(order), else: .operation(operation, order, shape)) {
+            start(operation, order, shape)
+        }
     }
 
     func accept(_ id: CommandID, _ call: ParsedCommand) {
         let order = Ordering(call.request)
-        admit(id, if: mayStart(order, call), else: .cache(call, order)) { start(call, order) }
+        let mayWrite = id.has([.write, .runsScript]) && !order.mayWait
+        admit(id, mayWrite: mayWrite, if: mayStart(order, call), else: .cache(call, order)) { start(call, order) }
     }
 
     private func acceptLocal(_ id: CommandID, _ command: RESPCommand) {
@@ -153,12 +160,16 @@ extension RESPConnectionHandler {
     @inline(__always)
     private func admit(
         _ id: CommandID,
+        mayWrite: Bool = false,
         if mayStart: @autoclosure () -> Bool,
         else waiting: @autoclosure () -> Slot.State,
         start: () -> Void
     ) {
         input.lastCommand = id
-        guard !replies.hasWaiting, mayStart() else { return append(id, input.lastActivity, waiting()) }
+        let bytes = mayWrite ? window.arrivingBytes : 0
+        guard !replies.hasWaiting, mayStart(), takeWindow(bytes: bytes) else {
+            return replies.append(Slot(id: id, arrived: input.lastActivity, state: waiting(), writtenBytes: bytes))
+        }
         append(id, input.lastActivity, .inFlight(nil))
         // An answer that is given at once must not begin to advance from within.
         let wasAdvancing = exchange(&isAdvancing, with: true)

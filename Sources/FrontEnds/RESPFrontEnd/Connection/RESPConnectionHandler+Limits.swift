@@ -11,7 +11,7 @@ import SynclineTelemetry
 extension RESPConnectionHandler {
     /// True while the client must be made to wait: too much is unanswered or unread.
     var isPushingBack: Bool {
-        if gate.isHolding || isGivingWay || headNumber < selectionEnd { return true }
+        if gate.isHolding || isGivingWay || headNumber < selectionEnd || window.place != nil { return true }
         if replies.count >= services.configuration.pipelineDepth { return true }
         // Commands may wait for ever, so they leave half of the budget to those that run.
         if replies.commandBytes >= RequestBudget.unit, budget.used > budget.limit / 2 { return true }

@@ -128,13 +128,13 @@ extension RESPConnectionHandler {
             guard mayStart(order) else { return false }
             start(request, order, shape)
         case .operation(let operation, let order, let shape):
-            guard mayStart(order) else { return false }
+            guard mayStart(order), awaitWindow(bytes: slot.writtenBytes) else { return false }
             start(operation, order, shape)
         case .cache(let call, let order) where riders.hasResult(of: replies.firstWaitingNumber):
             guard mayStart(order) else { return false }
             answerRider(call, order)
         case .cache(let call, let order):
-            guard mayStart(order, call) else { return false }
+            guard mayStart(order, call), awaitWindow(bytes: slot.writtenBytes) else { return false }
             if !lead(call, as: slot.id) { start(call, order) }
         case .take(let take, let form):
             // With nothing ahead of it, its grant is written at once and cannot be left behind in the queue.
@@ -150,7 +150,7 @@ extension RESPConnectionHandler {
         case .queued(let queued, _, _) where riders.hasResult(after: queued.slot): replies.pass(.status("QUEUED"))
         case .queued(let queued, let command, let request): replies.pass(check(slot.id, command, request, of: queued))
         case .exec(let queued):
-            guard !replies.hasStarted, hasRoomForAnswers else { return false }
+            guard !replies.hasStarted, hasRoomForAnswers, awaitWindow(bytes: queued?.bytes ?? 0) else { return false }
             _ = replies.start(nil)
             exec(queued)
         case .local(let command):

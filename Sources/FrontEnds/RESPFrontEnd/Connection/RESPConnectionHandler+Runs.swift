@@ -24,9 +24,11 @@ extension RESPConnectionHandler {
                 let id = table.find(UnsafeRawBufferPointer(rebasing: bytes[run.name])),
                 id == .queuePublish || id == .queueAck, mayTakeRun(id), let queue = queue(run.subject, bytes, fresh),
                 mayStart(Ordering(id == .queuePublish ? .publish : .consume, of: queue)),
-                caller.mayRun(id == .queuePublish ? .write : .read, queue)
+                caller.mayRun(id == .queuePublish ? .write : .read, queue),
+                id == .queueAck || takeWindow(bytes: min(bytes.count, Self.runBytes))
             else { return nil }
             let operation = id == .queuePublish ? takePublishes(&run, to: queue) : takeAcks(&run, to: queue)
+            if run.count == 0 { replies.dropTicket() }
             return run.count > 0 ? (run, id, operation) : nil
         }
         guard let (run, id, operation) = found else { return false }

@@ -47,6 +47,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var seat = LoginState()
     var gate = CommandGate()
     var replies = ReplyQueue()
+    var window = WindowShare()
     var replyMode = ReplyMode()
     var isAdvancing = false
     /// Whether it begins no command until the loop has read its other sockets.
@@ -236,6 +237,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     private func end() {
         closing.end()
         input.releaseBudget()
+        window = WindowShare()
         for charge in output.removeAll() { logIfSlow(charge) }
         (transaction, watched) = (nil, WatchedKeys())
         seat.leave()

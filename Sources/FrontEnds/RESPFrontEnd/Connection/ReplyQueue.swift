@@ -27,6 +27,8 @@ struct ReplyQueue {
     /// The bytes of the commands that have had to wait, and a part of the node's budget for each unit of them.
     private(set) var commandBytes = 0
     private var shares: [Budget.Part] = []
+    /// The parts of the commit window that the writes in flight have, by the numbers of their slots.
+    private var tickets: [UInt64: CommitWindow.Ticket] = [:]
     /// How many more commands there are than slots.
     private var surplus = 0
     /// The head's number when the node's commands were last counted.
@@ -40,6 +42,7 @@ struct ReplyQueue {
     var isEmpty: Bool { slots.isEmpty }
     var hasStarted: Bool { started > 0 }
     var hasInFlight: Bool { inFlight > 0 }
+    var inFlightCount: Int { inFlight }
     var hasWaiting: Bool { started < slots.count }
     /// The number that the next command gets.
     var endNumber: UInt64 { headNumber + UInt64(slots.count) }
@@ -118,6 +121,12 @@ struct ReplyQueue {
             && promisedBytes + next.bytes <= Self.maxPromisedBytes
     }
 
+    /// Keeps the ticket until the command that starts next has been answered.
+    mutating func hold(_ ticket: CommitWindow.Ticket) { tickets[firstWaitingNumber] = ticket }
+
+    /// Drops the ticket of a command that has not started after all.
+    mutating func dropTicket() { if !tickets.isEmpty { tickets[firstWaitingNumber] = nil } }
+
     /// Puts the first waiting command in flight. Without an order, no other may join it.
     mutating func start(_ order: Ordering?) -> (number: UInt64, id: CommandID) {
         let index = slots.index(slots.startIndex, offsetBy: started)
@@ -140,6 +149,7 @@ struct ReplyQueue {
 
     mutating func removeDueRun() {
         inFlight -= 1
+        if !tickets.isEmpty { tickets[headNumber] = nil }
         _ = removeFirst()
     }
 
@@ -181,6 +191,7 @@ struct ReplyQueue {
     mutating func endFlight(_ number: UInt64) -> (arrived: NIODeadline, wasWait: Bool)? {
         guard let index = index(of: number), case .inFlight(let cancellable) = slots[index].state else { return nil }
         inFlight -= 1
+        if !tickets.isEmpty { tickets[number] = nil }
         switch cancellable {
         case .wait, .pop, .receive(_, mayWait: true): slots[index].wasWait = true
         case .receive, nil: break
@@ -219,6 +230,7 @@ struct ReplyQueue {
     mutating func removeAll() -> CircularBuffer<Slot> {
         headNumber = endNumber
         (started, inFlight, promisedBytes, surplus, guesses) = (0, 0, 0, 0, [:])
+        tickets = [:]
         release(commandBytes: commandBytes)
         defer { slots.removeAll() }
         return slots

@@ -50,6 +50,8 @@ struct Slot {
     var promisedBytes = 0
     /// The bytes of the command, if it has had to wait.
     var commandBytes = 0
+    /// The bytes that it needs of the commit window.
+    var writtenBytes = 0
 }
 
 /// What fills a slot's turn.
