@@ -381,7 +381,10 @@ struct MoveRoomTests {
             let report = StoreReport(shard: ShardID(UInt16(shard)), index: 1, bytes: bytes, keptBytes: kept)
             census.note(report, isOfLeader: true, now: .zero)
         }
-        #expect(census.hasRoom(forMoveFrom: ShardID(0), to: ShardID(1), limit: 1_000) == expected)
-        #expect(census.hasRoom(forMoveFrom: ShardID(2), to: ShardID(1), limit: 1_000))
+        func hasRoom(for bytes: Int, from source: UInt16) -> Bool {
+            census.fullHolder(forMoveOf: bytes, from: ShardID(source), to: ShardID(1), limit: 1_000) == nil
+        }
+        #expect(hasRoom(for: 0, from: 0) == expected && hasRoom(for: 500, from: 2))
+        #expect(hasRoom(for: 500, from: 0) == (expected && source > target), "a large collection counts")
     }
 }

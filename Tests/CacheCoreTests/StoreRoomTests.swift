@@ -103,6 +103,44 @@ struct StoreRoomTests {
         #expect(world.home.statistics.evictions == (policies.isEmpty ? 0 : 6))
     }
 
+    @Test("while the keys spread, writes add a quarter and then wait", arguments: ["", "allkeys-lru"])
+    func spreading(policies: String) {
+        var world = LoneHome(policies: policies)
+        world.maxBytes = 10_000
+        world.room.isSpreading = true
+        for key in 100..<112 { world.set(key, .never, bytes: 996 - CacheEntry.overhead) }
+        func admission(_ bytes: Int) -> Admission { world.home.judge(StoreDemand(bytes: bytes), world.context) }
+        #expect(world.state.store.count == 12)
+        #expect([500, 501, 10_001].map(admission) == [.taken, .waits, .refused(.outOfMemory)])
+        world.room.isSpreading = false
+        world.tick()
+        world.settle()
+        #expect(admission(500) == (policies.isEmpty ? .refused(.outOfMemory) : .taken))
+        #expect(world.state.store.count == (policies.isEmpty ? 12 : 9))
+    }
+
+    @Test("a full store counts on a spreading only while that makes progress and other nodes have room")
+    func stuckSpreading() {
+        var census = StoreCensus(holders: [[NodeID(1)], [NodeID(2)]])
+        var room = StoreRoom()
+        func look(at seconds: UInt64, bytes: [Int], slotsLeft: Int?) -> [Bool] {
+            let now = Instant.zero + .milliseconds(seconds * 1_000)
+            for (shard, size) in bytes.enumerated() {
+                let report = StoreReport(shard: ShardID(UInt16(shard)), index: seconds, bytes: size, keptBytes: size)
+                census.note(report, isOfLeader: true, now: now)
+            }
+            let pausesClients = census.watchSpread(slotsLeft: slotsLeft, limit: 1_000, now: now)
+            census.update(&room, of: .system)
+            return [room.isSpreading, pausesClients]
+        }
+        #expect(look(at: 0, bytes: [400, 0], slotsLeft: 5) == [true, false])
+        #expect(look(at: 100, bytes: [1_200, 0], slotsLeft: 5) == [true, true])
+        #expect(look(at: 111, bytes: [1_200, 0], slotsLeft: 5) == [false, false])
+        #expect(look(at: 112, bytes: [1_050, 150], slotsLeft: 4) == [true, false])
+        #expect(look(at: 113, bytes: [1_050, 900], slotsLeft: 3) == [false, false])
+        #expect(look(at: 114, bytes: [1_050, 0], slotsLeft: nil) == [false, false])
+    }
+
     @Test(
         "a script that begins by removing may add a quarter, also to a store whose limit was lowered",
         arguments: [1_000, 400]

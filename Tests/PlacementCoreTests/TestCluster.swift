@@ -18,6 +18,9 @@ struct TestCluster {
     var zones: [String: Zone] = [:]
     /// The writes a second that each node reports.
     var writes: [String: UInt32] = [:]
+    /// The size of each shard, and what each node has for them. A node that is not named tells no room.
+    var size: (ShardID, ClusterMap) -> ShardSize = { shard, _ in ShardSize(shard: shard) }
+    var capacities: [String: NodeRoom] = [:]
 
     init(nodes: Int = 3, shards: Int = 16, replicas: Int = 3) throws {
         let names = (0..<nodes).map { "node-\($0)" }
@@ -64,6 +67,16 @@ struct TestCluster {
         return ask(.join(name: name, ticket: ticket, registration))
     }
 
+    func room(of node: ClusterNode) -> NodeRoom? {
+        guard var room = capacities[node.name] else { return nil }
+        room.filled = map.shardIDs.filter { map[$0].voters.contains(node.id) }
+        room.led = map.shardIDs.filter { map[$0].holders[0] == node.id }.map { size($0, map) }
+        let held = room.filled.map { size($0, map) }
+        room.memoryBytes -= held.reduce(0) { $0 + $1.memoryBytes }
+        room.diskBytes -= held.reduce(held.map(\.stateBytes).max() ?? 0) { $0 + $1.stateBytes + $1.bodyBytes }
+        return room
+    }
+
     /// Lets that many seconds pass, with one round of reports and one step of the driver in each.
     mutating func run(_ seconds: Int, each: (ClusterMap) -> Void = { _ in }) {
         for _ in 0..<seconds {
@@ -75,6 +88,8 @@ struct TestCluster {
                     node.registration, !full.contains(node.name), true
                 )
                 report.needsRoom = needsRoom
+                report.mapVersion = map.version
+                report.room = room(of: node)
                 report.zone = zones[node.name]
                 report.cacheWrites = writes[node.name] ?? 0
                 report.slots = map.layout.places.filter { $0.isMoving && $0.slot != stuckSlot }.map {

@@ -165,22 +165,6 @@ import Testing
         return (try #require(storage.shards.first), storage.warnings)
     }
 
-    @Test("on a full disk a small snapshot is written with the room that was kept for it, and a large one leaves that")
-    func reserve() throws {
-        let disk = FaultyDisk()
-        let snapshots = SnapshotDirectory(try directory.open(calls: disk.calls))
-        let kept = snapshots.reserve.path
-        disk.set(.full(from: 0))
-        #expect(throws: StorageError.self, "nothing was kept yet") { try snapshots.take(shard, 1, [1]) }
-        #expect(TestDisk.calls.exists(kept))
-        #expect(throws: StorageError.self) { try snapshots.take(shard, 1, [1]) }
-        #expect(TestDisk.calls.exists(kept))
-        disk.set(.fail(at: 0, code: ENOSPC))
-        let snapshot = try snapshots.take(shard, 1, [1])
-        #expect(disk.hasTripped)
-        #expect(try snapshots.load(shard, snapshot).state.all == [1])
-    }
-
     @Test("a shard starts from its newest snapshot") func newest() throws {
         let (_, newer) = try prepare()
         let (found, warnings) = try start()

@@ -7,6 +7,7 @@ package enum PeerFeature: Sendable {
     case healthReports, lineage, encryptedPrefixes, bodyRepair
     case zones, sharedSets, databases, changeFeeds, pulses, reluctanceReasons, storeTerms, memoryReluctance
     case peeks, sharedHolds, collections, pieces, storeReports, writeReports, slotMoves, storedReads, activity
+    case roomReports
 
     package static let newestVersion: UInt16 = 19
 
@@ -31,7 +32,7 @@ package enum PeerFeature: Sendable {
         case .peeks, .sharedHolds: 16
         case .collections: 17
         case .rules(.tenth), .pieces, .storeReports, .writeReports, .slotMoves, .storedReads, .activity: 18
-        case .rules(.eleventh): 19
+        case .rules(.eleventh), .roomReports: 19
         }
     }
 }

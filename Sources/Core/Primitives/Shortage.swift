@@ -13,6 +13,8 @@ package enum Shortage: Sendable, Equatable {
     case memoryLimit(largest: MemoryPart)
     /// The memory of a follower, for which its leader refuses.
     case followerMemory
+    /// The disks of so many followers that nothing can be committed without them.
+    case followerDisks
 
     /// Says of a node what it lacks.
     package var reason: String {
@@ -22,6 +24,7 @@ package enum Shortage: Sendable, Equatable {
         case .memory: "it has no memory left for its log"
         case .files: "its disk takes no new files"
         case .followerMemory: "the memory of another node that stores the shard is nearly full"
+        case .followerDisks: "the disk is full at another node, without which the shard cannot commit"
         case .memoryLimit(let part): "its memory is nearly full, with the largest part for \(part.phrase)"
         }
     }

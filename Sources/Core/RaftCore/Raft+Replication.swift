@@ -75,6 +75,10 @@ extension Raft {
             guard let snapshot else { invariantFailure("the log was compacted without a snapshot") }
             followers[position].becomeSnapshot(snapshot, now: now)
         }
+        // Entries would use up the room that it needs to recover. A snapshot takes the place of its own.
+        if followers[position].reluctance == .diskFull, followers[position].state != .snapshot, !needsFullFollower {
+            return
+        }
         switch followers[position].state {
         case .probe:
             guard !followers[position].probeSent else { return }

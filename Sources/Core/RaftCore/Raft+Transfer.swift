@@ -260,6 +260,16 @@ extension Raft {
         followers.contains { $0.reluctance == .outOfMemory && now.since($0.lastHeard) < configuration.electionMax * 4 }
     }
 
+    /// Whether nothing can be committed without a follower whose disk is full.
+    package var needsFullFollower: Bool {
+        guard followers.contains(where: { $0.reluctance == .diskFull && $0.connected }) else { return false }
+        let agreed = quorum.agreed { id in
+            guard let place = followers.position(of: id) else { return id == quorum.own ? 1 : 0 }
+            return followers[place].connected && followers[place].reluctance != .diskFull ? 1 : 0
+        }
+        return agreed == 0
+    }
+
     private func mayTakeOver(_ follower: Progress) -> Bool {
         follower.reluctance == .willing || follower.reluctance < reluctance
     }

@@ -10,7 +10,7 @@ package struct ShardLead: Sendable, FieldList {
     package var leader: NodeID
     package var term: UInt64
     package var move: MoveReport?
-    /// A sentence from the system shard's leader for each node that it gives no replicas.
+    /// A sentence for each reason why the leader does not move replicas or keys to a node.
     package var warnings: [String] = []
 
     package init(shard: ShardID, leader: NodeID, term: UInt64 = 0, move: MoveReport? = nil) {
@@ -69,7 +69,9 @@ extension ClusterGrowth {
         }
         slots = SlotView.all(in: map)
         guard map.canGrow else { return }
-        warnings = leads[.system]?.warnings ?? []
+        for warning in map.shardIDs.flatMap({ leads[$0]?.warnings ?? [] }) where !warnings.contains(warning) {
+            warnings.append(warning)
+        }
         let up = map.names(map.nodes.filter { $0.state == .active || $0.state == .draining }.map(\.id))
         let lost = up.count(where: silent.contains)
         if 3 * lost > up.count {
@@ -121,9 +123,12 @@ extension ClusterMap {
 
     /// The leaders of these shards can explain a change that is under way.
     package var busyShards: [ShardID] {
-        let moving = unsettled
-        guard !moving.isEmpty || activeCount < nodes.count else { return [] }
-        return moving.contains(.system) ? moving : [.system] + moving
+        // With as many nodes as replicas, all active, the driver has no choice to explain.
+        let mayWait = nodes.count > replicas || activeCount < nodes.count || missingCopies > 0 || slotsToMove > 0
+        guard mayWait || !unsettled.isEmpty else { return [] }
+        return shardIDs.filter { shard in
+            shard == .system || !self[shard].isSettled || layout.places.contains { $0.isMoving && $0.source == shard }
+        }
     }
 
     package var missingCopies: Int { shardIDs.reduce(0) { $0 + missingCopies(of: $1) } }

@@ -21,8 +21,10 @@ package struct NodeStorage: ~Copyable {
         settings: LogSettings = LogSettings(),
         snapshots snapshotSettings: SnapshotSettings = SnapshotSettings()
     ) throws(StorageError) -> NodeStorage {
-        let (log, recovery) = try WriteAheadLog.open(directory, settings: settings)
         let snapshots = SnapshotDirectory(directory, settings: snapshotSettings)
+        var settings = settings
+        settings.reserve = snapshots.reserve
+        let (log, recovery) = try WriteAheadLog.open(directory, settings: settings)
         var warnings: [StorageError] = []
         var shards: [RecoveredShard] = []
         do throws(StorageError) {
@@ -36,7 +38,12 @@ package struct NodeStorage: ~Copyable {
             throw error
         }
         removeOrphans(directory, snapshots, recovery.shards, shards)
-        snapshots.reserve.refill()
+        // Until the replicas have told their sizes, the next snapshots are taken to be as large as the last ones.
+        for shard in shards {
+            let bytes = Int(clamping: shard.log.snapshot?.stateBytes ?? 0)
+            snapshots.reserve.expect(shard.shard, nextBytes: bytes, lastBytes: bytes)
+        }
+        snapshots.reserve.adjust()
         return NodeStorage(
             log: log,
             snapshots: snapshots,

@@ -77,7 +77,7 @@ extension StorageError: CustomStringConvertible {
             "\(failure). The log cannot be trusted past this point, so the process ends; check the disk, then restart."
         case .short(let failure):
             switch failure.shortage ?? .files {
-            case .space: "\(failure). New work is refused until space is freed on that disk."
+            case .space, .followerDisks: "\(failure). New work is refused until space is freed on that disk."
             case .descriptors: "\(failure). New work is refused until files or connections are closed; raise the limit."
             case .memory, .memoryLimit, .followerMemory:
                 "\(failure). New work is refused until memory is freed on that machine."

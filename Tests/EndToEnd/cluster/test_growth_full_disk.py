@@ -1,22 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A move to a full disk is refused. One that fills the disk is called off and harms nothing."""
+"""A move to a full disk is refused, and so is one that would fill the disk."""
 
 import os
-import shutil
 
 import pytest
 
 from harness import Cluster, eventually, same
-from support.certificates import logged
 from support.checked_load import CheckedLoad
-from support.growth import at_rest, change, member, tool
+from support.growth import at_rest, change, has_moved, member, tool
 from support.small_disk import fill, small_disk
 
 FLAGS = ["--shards", 2, "--snapshot-log-bytes", "64KiB", "--wal-segment-bytes", "1MiB"]
 
 
 @pytest.mark.needs("mounts")
-def test_a_move_to_a_full_disk_is_refused_and_one_that_fills_it_is_called_off():
+def test_a_move_to_a_full_disk_is_refused_until_the_shard_fits():
     def move(*more):
         return tool(cluster[0], "move", 1, "--to", small.name, *more, status=None)
 
@@ -41,9 +39,8 @@ def test_a_move_to_a_full_disk_is_refused_and_one_that_fills_it_is_called_off():
 
             # This leaves room for a segment of the log, but not for the shard.
             os.truncate(filler, os.path.getsize(filler) - (4 << 20))
-            eventually("the move is accepted", lambda: move().returncode == 0)
-            logged(small, "snapshots/1", "No space left")
-            logged(small, "a copy is deleted")
-            at_rest(cluster, even=False)
+            eventually("the disk is known to be small", lambda: "disk has too little room" in move().stderr)
             same([member(cluster, node.name)["copies"] for node in cluster], [2, 2, 2, 0])
-            eventually("the room is given back", lambda: shutil.disk_usage(disk).free > 2 << 20)
+            os.remove(filler)
+            eventually("the move is accepted", lambda: move().returncode == 0)
+            has_moved(cluster, 1, small)

@@ -11,6 +11,8 @@ package struct StoreRoom: Sendable, Equatable {
     var preparedBytes = 0
     /// The bytes that this node's other homes have admitted, and that are not applied yet.
     var admittedBytes = 0
+    /// Whether keys are on their way to nodes with more room, so that nothing is to be evicted or refused.
+    var isSpreading = false
     /// The shard's part in making room, while one of its nodes is full.
     package var order: StoreOrder?
 
@@ -58,6 +60,7 @@ package struct StoreCensus: Sendable {
     private var shards: [Shard]
     private var nodes: [Load] = []
     private var admittedBytes = 0
+    private var spread = SpreadWatch()
 
     /// - Parameter holders: The nodes of each shard.
     package init(holders: [[NodeID]]) {
@@ -125,23 +128,36 @@ package struct StoreCensus: Sendable {
     /// The most that any node holds of keys that cannot be evicted.
     package var mostKeptBytes: Int { nodes.reduce(0) { max($0, $1.keptBytes) } }
 
-    /// Whether each node that would get more keys by a move between the two shards has room for them.
+    /// Returns a node that would get more keys by a move between the two shards and has no room for them, as its place
+    /// among the target's holders.
     ///
     /// A move into the larger shard leaves a tenth free. One into the smaller shard may evict, since a cache that is
     /// always full could otherwise never spread.
-    package func hasRoom(forMoveFrom source: ShardID, to target: ShardID, limit: Int) -> Bool {
+    package func fullHolder(forMoveOf bytes: Int, from source: ShardID, to target: ShardID, limit: Int) -> Int? {
         let giver = shards[Int(source.rawValue)]
         let taker = shards[Int(target.rawValue)]
-        return taker.holders.allSatisfy { node in
-            giver.holders.contains(node) || nodes[node].bytes < limit / 10 * 9
-                || taker.stored.bytes < giver.stored.bytes && nodes[node].keptBytes < limit
+        let keptBytes = min(bytes, giver.stored.keptBytes)
+        return taker.holders.firstIndex { node in
+            !giver.holders.contains(node) && nodes[node].bytes + bytes >= limit / 10 * 9
+                && (taker.stored.bytes >= giver.stored.bytes || nodes[node].keptBytes + keptBytes >= limit)
         }
+    }
+
+    /// Due on each tick. Returns whether clients should wait, because they write faster than the keys spread.
+    ///
+    /// - Parameter slotsLeft: The number of slots that have yet to move, or nil unless the keys are spreading.
+    package mutating func watchSpread(slotsLeft: Int?, limit: Int, now: Instant) -> Bool {
+        let hasRoom = nodes.reduce(0) { $0 + $1.bytes } / max(1, nodes.count) < limit / 20 * 19
+        let isNeeded = mostBytes >= limit / 10 * 9
+        spread.note(slotsLeft: hasRoom ? slotsLeft : nil, isNeeded: isNeeded, slotBytes: limit / shards.count, now: now)
+        return spread.isWorthWaitingFor && mostBytes > limit + limit / 8
     }
 
     /// Brings the room up to date, and leaves its order as it is.
     package func update(_ room: inout StoreRoom, of shard: ShardID) {
         let place = Int(shard.rawValue)
         let own = shards[place].load
+        room.isSpreading = spread.isWorthWaitingFor
         room.bytes = 0
         room.keptBytes = 0
         room.preparedBytes = 0

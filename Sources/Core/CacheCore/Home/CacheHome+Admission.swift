@@ -58,7 +58,7 @@ struct StoreDemand: Sendable, Equatable {
 
 enum Admission: Equatable {
     case taken
-    /// It fits once the writes before it are applied, or once eviction has caught up.
+    /// It fits once the writes before it are applied, or once eviction or the spreading of keys has caught up.
     case waits
     case refused(CacheRefusal)
 }
@@ -144,11 +144,15 @@ extension CacheHome {
         guard case let growth = demand.growth, growth > 0 else { return .taken }
         let limit = limit(context)
         let (bytes, stored) = load(context, limit: limit)
-        let kept = stored + max(0, context.transactions.growth) + context.room.preparedBytes
+        let prepared = max(0, context.transactions.growth) + context.room.preparedBytes
+        let kept = stored + prepared
         let ceiling = limit + demand.overdraft
-        guard max(demand.bytes, kept + growth) <= ceiling else { return .refused(.outOfMemory) }
         // The leaders at the shard's other two nodes may have admitted as much.
         let coming = (admitted.total + context.room.admittedBytes) * (context.hasPeers ? 3 : 1)
+        if context.room.isSpreading, demand.bytes <= ceiling {
+            return bytes + prepared + coming + growth <= ceiling + limit / 4 ? .taken : .waits
+        }
+        guard max(demand.bytes, kept + growth) <= ceiling else { return .refused(.outOfMemory) }
         guard kept + coming + growth <= ceiling else { return .waits }
         return bytes + coming + growth > ceiling + limit / 4 && (coming > 0 || bytes > ceiling) ? .waits : .taken
     }

@@ -53,7 +53,7 @@ extension CacheHome {
     private static var searchPause: Interval { .milliseconds(50) }
 
     private func isEvicting(_ context: HomeContext) -> Bool {
-        mayEvict(context) && phase == .active && !isUnheard(context)
+        mayEvict(context) && phase == .active && !isUnheard(context) && !context.room.isSpreading
     }
 
     private var sparedPolicies: [StorePolicies] { leavesOut(.evictDespiteDissent) ? [] : agreement.otherPolicies }

@@ -3,8 +3,8 @@ package import SynclinePrimitives
 
 /// What a source asks of its target.
 package enum SlotRequest: Sendable, Equatable {
-    /// The question whether the slot's next range may be closed.
-    case ask(slot: Int)
+    /// The question whether the slot's next range may be closed, with the size of a large collection in it.
+    case ask(slot: Int, bytes: Int)
     case take(SlotPiece)
 }
 
@@ -117,12 +117,12 @@ extension CacheHome {
         {
             return ask(.take(piece), of: place.target, &effects)
         }
-        guard exchange(&mover.isTargetReady, with: false) else {
-            return ask(.ask(slot: place.slot), of: place.target, &effects)
-        }
         let (end, large) =
             mover.copies.first.map { ($0.first.end, nil) }
             ?? context.store.nextRange(from: place, size: configuration.range, in: slots.layout)
+        guard exchange(&mover.isTargetReady, with: false) else {
+            return ask(.ask(slot: place.slot, bytes: large?.collection?.cost ?? 0), of: place.target, &effects)
+        }
         if let large, mover.copyAttempts < Self.maxCopyAttempts {
             var first = SlotPiece(place: place, end: end, slots: slots.layout.places.count)
             first.copy = StableHash.combine(epoch.term, slotRequests) | 1

@@ -48,7 +48,7 @@ package struct TransactionLedger: Sendable {
     package var oldestPrepared: UInt64? { tables.prepared.values.lazy.map(\.pieces[0].version.index).min() }
 
     /// The bytes that the prepared transactions will add to the store.
-    var growth: Int { isUnused ? 0 : storage[0].growth }
+    package var growth: Int { isUnused ? 0 : storage[0].growth }
 
     package var decidedCount: Int { tables.decided.count }
 

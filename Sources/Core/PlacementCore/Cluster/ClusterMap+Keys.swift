@@ -29,6 +29,13 @@ extension ClusterMap {
             && layout.places.contains { wantedShard(of: $0.slot).rawValue != $0.slot }
     }
 
+    /// Whether the keys are moving to more shards, or will as soon as a store is half full, and nodes gain room by that.
+    package var isSpreadingKeys: Bool {
+        guard level >= Self.pieceLevel, self[.moves] > 0, activeCount > replicas else { return false }
+        let used = shardIDs.count { shard in layout.places.contains { $0.target == shard } }
+        return gainsBySpreading || slotsToMove > 0 && keyGoal > 1 && keyGoal >= used
+    }
+
     /// Returns what gives a new cluster its layout. Its slots have next to no keys, so they all move at once.
     ///
     /// - Parameter keyShards: The first value of the option, in which 0 stands for `auto`.

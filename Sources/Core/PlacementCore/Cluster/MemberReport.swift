@@ -22,6 +22,8 @@ package struct MemberReport: FieldList, Sendable, Equatable {
     package var slots: [SlotPlace] = []
     /// Whether a node's store is more than half full. Only a node that knows feature level 7 may be told so.
     package var needsRoom = false
+    /// Only a node of peer version 19 may be sent it.
+    package var room: NodeRoom?
 
     package init() {}
 
@@ -30,12 +32,14 @@ package struct MemberReport: FieldList, Sendable, Equatable {
         try coder.field(&registration)
         // The byte of the flag also says what follows, so that a report without writes and slots has its older bytes.
         var bits: UInt8 = (hasRoom ? 1 : 0) | (cacheWrites > 0 ? 2 : 0) | (slots.isEmpty ? 0 : 4) | (needsRoom ? 8 : 0)
+        if room != nil { bits |= 16 }
         try coder.byte(&bits)
-        try coder.require(bits <= 15, "flag")
+        try coder.require(bits <= 31, "flag")
         hasRoom = bits & 1 == 1
         needsRoom = bits & 8 != 0
         if bits & 2 != 0 { try coder.number(&cacheWrites) }
         if bits & 4 != 0 { try coder.field(&slots) }
+        if bits & 16 != 0 { try coder.field(&room) }
         try coder.flag(&isDone, andZone: &zone)
         try coder.field(&moves)
     }

@@ -11,6 +11,7 @@ extension PlacementDriver {
             var weights: [Int]
             var zones: [Zone?]
             var avoided: [NodeID]
+            var misfits: [Misfit]
             var replicas: Int
             var pins: [UInt64]
             var keyShard: ShardID?
@@ -43,12 +44,14 @@ extension PlacementDriver {
             weights: map.nodes.map(\.registration.weight),
             zones: map.nodes.map(\.zone),
             avoided: avoided,
+            misfits: ledger(map).misfits,
             replicas: map.replicas,
             pins: map.shards.filter(\.isPinned).map(\.version),
             keyShard: map.keyShard
         )
         if plan?.grounds != grounds || isOvertaken(map) {
-            plan = Plan(grounds: grounds, holders: PlacementPlanner.adapt(map, avoiding: avoided))
+            let holders = PlacementPlanner.adapt(map, avoiding: avoided, misfits: grounds.misfits)
+            plan = Plan(grounds: grounds, holders: holders)
         }
         guard let wanted = plan?.holders, plan?.restsAt != map.version else { return [] }
         let changed = map.shards.indices.filter { !map.shards[$0].isHeld(by: wanted[$0]) }
@@ -82,6 +85,7 @@ extension PlacementDriver {
             \.self
         )
         var outgoing = map.shards.flatMap(\.leaving)
+        var ledger = ledger(map)
         var commands: [ClusterCommand] = []
         let ranked = changed.map { (urgency: urgency(map.shards[$0], wanted[$0], map, now), shard: $0) }
         let spreads = ranked.contains { $0.urgency == .spread }
@@ -102,9 +106,13 @@ extension PlacementDriver {
             }
             guard added.allSatisfy({ node in answers(node, now) && incoming.count { $0 == node } < map[.movesIn] })
             else { continue }
+            let id = ShardID(UInt16(index))
+            // The plan knows whether each shard would fit alone. It changes once this one has been found not to.
+            guard added.allSatisfy({ shard.lists($0) || ledger.misfit(id, at: $0) == nil }) else { continue }
+            for node in added { ledger.give(id, to: node) }
             incoming += added
             outgoing += dropped
-            commands.append(.place(ShardID(UInt16(index)), after: shard.version, holders: next))
+            commands.append(.place(id, after: shard.version, holders: next))
         }
         return commands
     }

@@ -33,6 +33,8 @@ package struct PlacementDriver: Sendable {
     let timing: Timing
     let began: Instant
     var contacts = OrderedMap<NodeID, Contact>()
+    /// What the leaders of the shards have last said of their sizes.
+    var sizes = OrderedMap<ShardID, ShardSize>()
     /// The plan is kept while its grounds stay, so that the moves that are made do not change those that are to come.
     var plan: Plan?
     /// By the map these nodes may be voters of a shard that has not settled, but its leader has failed to fill them.
@@ -54,6 +56,9 @@ package struct PlacementDriver: Sendable {
             return
         }
         contacts[node] = Contact(heardAt: now, report: report, avoidedUntil: contacts[node]?.avoidedUntil ?? .zero)
+        for size in report.room?.led ?? [] where Int(size.shard.rawValue) < map.shards.count {
+            sizes[size.shard] = size
+        }
         if map.keyShard != nil { writers.note(report.cacheWrites, of: node) }
         // The room comes back when the replica is called off, and the next one would fill it again.
         if !report.hasRoom, map.shards.contains(where: { $0.arriving.contains(node) }) { avoid(node, now) }
@@ -127,9 +132,11 @@ package struct PlacementDriver: Sendable {
         guard map[.moves] > 0, !moving.contains(where: { $0.target == map.wantedShard(of: $0.slot) }) else {
             return nil
         }
-        return map.movesToBegin.first { next in !moving.contains { $0.source == next.source } }.map {
-            .placeSlots([$0])
-        }
+        let due = map.movesToBegin.filter { next in !moving.contains { $0.source == next.source } }
+        guard !due.isEmpty else { return nil }
+        let ledger = ledger(map)
+        let isStale = map.nodes.contains { answers($0.id, now) && contacts[$0.id]?.report?.mapVersion != map.version }
+        return due.first { ledger.misfit($0, isStale: isStale) == nil }.map { .placeSlots([$0]) }
     }
 
     /// Only the preference changes, so a node that is drained or unhealthy still does not lead.
@@ -222,8 +229,10 @@ package struct PlacementDriver: Sendable {
             )
         case .move(let shard, let target, _):
             guard let node = map.node(target), Int(shard.rawValue) < map.shards.count, node.state == .active,
-                !map[shard].holders.contains(target), let reason = unfitness(of: target, now)
+                !map[shard].holders.contains(target)
             else { return nil }
+            let lack = ledger(map).misfit(shard, at: target).map { "its \($0.lack) has too little room for the shard" }
+            guard let reason = unfitness(of: target, now) ?? lack else { return nil }
             return .refused(.conflict, reason: "\(node.name) takes no copies because \(reason); choose another node")
         case .finishUpgrade(let without): return vetUpgrade(&command, without: without, map, now)
         case .leave, .cancelLeave, .configure: break
@@ -256,7 +265,7 @@ package struct PlacementDriver: Sendable {
     }
 
     /// Says why the node gets no replicas at present.
-    package func unfitness(of node: NodeID, _ now: Instant) -> String? {
+    func unfitness(of node: NodeID, _ now: Instant) -> String? {
         guard let contact = contacts[node] else { return nil }
         if now.since(contact.heardAt) >= timing.silence { return "it does not answer" }
         if contact.report?.hasRoom == false { return "its disk or memory is full" }

@@ -9,8 +9,10 @@ extension PlacementPlanner {
     /// spread. The result depends on the arguments alone and is its own successor, so nothing goes to and fro.
     ///
     /// - Parameter avoided: these nodes keep what they have, but get nothing more.
-    package static func adapt(_ map: ClusterMap, avoiding avoided: [NodeID] = []) -> [[NodeID]] {
-        var plan = Rebalance(map, avoided: avoided)
+    /// - Parameter misfits: these nodes are not given these shards.
+    package static func adapt(_ map: ClusterMap, avoiding avoided: [NodeID] = [], misfits: [Misfit] = []) -> [[NodeID]]
+    {
+        var plan = Rebalance(map, avoided: avoided, misfits: misfits)
         for shard in map.shards.indices { plan.complete(shard) }
         for shard in map.shards.indices where map.hasZones { while plan.spread(shard) {} }
         while plan.moveOne() {}
@@ -23,7 +25,8 @@ extension PlacementPlanner {
 private struct Rebalance {
     private let map: ClusterMap
     private let ids: [NodeID]
-    private let takesCopies: [Bool]
+    /// For each node, whether it may be given each shard.
+    private var takes: [[Bool]]
     /// For each node, the first node of its zone, or itself if it has none.
     private let zones: [Int]
     /// The thousandths of a replica that each node should hold.
@@ -33,11 +36,14 @@ private struct Rebalance {
     private var holders: [[Int]]
     private var loads: [Int]
 
-    init(_ map: ClusterMap, avoided: [NodeID]) {
+    init(_ map: ClusterMap, avoided: [NodeID], misfits: [Misfit]) {
         let active = map.nodes.filter { $0.state == .active }
         let ids = active.map(\.id)
         (self.map, self.ids) = (map, ids)
-        takesCopies = ids.map { !avoided.contains($0) }
+        takes = ids.map { Array(repeating: !avoided.contains($0), count: map.shards.count) }
+        for misfit in misfits {
+            if let node = ids.firstIndex(of: misfit.node) { takes[node][Int(misfit.shard.rawValue)] = false }
+        }
         zones = active.enumerated().map { place, node in
             node.zone.flatMap { zone in active.firstIndex { $0.zone == zone } } ?? place
         }
@@ -93,7 +99,7 @@ private struct Rebalance {
             loads[node] -= 1
         }
         while holders[shard].count < map.replicas {
-            let able = ids.indices.filter { !holders[shard].contains($0) && (takesCopies[$0] || has($0, shard)) }
+            let able = ids.indices.filter { !holders[shard].contains($0) && (takes[$0][shard] || has($0, shard)) }
             guard let node = able.min(by: { cost($0, shard) < cost($1, shard) }) else { return }
             holders[shard].append(node)
             loads[node] += 1
@@ -109,7 +115,7 @@ private struct Rebalance {
     /// Moves one replica from the zone that has most of the shard to one that has at least two fewer. That is done for
     /// a shard that was moved by hand too, which may have happened before the nodes had zones.
     mutating func spread(_ shard: Int) -> Bool {
-        let able = ids.indices.filter { takesCopies[$0] && !holders[shard].contains($0) }
+        let able = ids.indices.filter { takes[$0][shard] && !holders[shard].contains($0) }
         guard let giver = holders[shard].reversed().max(by: { surplus($0, shard) < surplus($1, shard) }),
             let taker = able.min(by: { cost($0, shard) < cost($1, shard) }),
             neighbours(taker, shard) < neighbours(giver, shard)
@@ -126,9 +132,7 @@ private struct Rebalance {
             for empty in order {
                 guard excess(full) - excess(empty) > 1_000 else { break }
                 let isUnder = loads[empty] < min(shares[empty] / 1_000, (shares[empty] * 9 + 9_999) / 10_000)
-                guard isOver || isUnder, takesCopies[empty], let shard = cheapestShard(from: full, to: empty) else {
-                    continue
-                }
+                guard isOver || isUnder, let shard = cheapestShard(from: full, to: empty) else { continue }
                 move(shard, from: full, to: empty)
                 return true
             }
@@ -144,7 +148,7 @@ private struct Rebalance {
         }
         return holders.indices.lazy
             .filter { holders[$0].contains(full) && !holders[$0].contains(empty) && !map.shards[$0].isPinned }
-            .filter { neighbours(empty, $0, without: full) <= neighbours(full, $0) }
+            .filter { takes[empty][$0] && neighbours(empty, $0, without: full) <= neighbours(full, $0) }
             .min { cost($0) < cost($1) }
     }
 

@@ -38,8 +38,8 @@ extension Replica {
                 .outOfMemory
             } else if fitness.lacksLease, shard != .system {
                 .unable
-            } else if shortage != nil, shortage != .followerMemory {
-                .full
+            } else if let shortage, !shortage.isOfFollowers {
+                shortage == .space ? .diskFull : .full
             } else {
                 fitness.isAskedToDecline ? .asked : .willing
             }
@@ -49,11 +49,14 @@ extension Replica {
     /// An older program would close the link on a reason that it does not know.
     mutating func hideReluctanceFromOlderPeers() {
         func hide(in envelopes: inout [Envelope], versions: PeerVersions) {
-            for place in envelopes.indices where !versions.supports(.memoryReluctance, at: envelopes[place].to) {
+            for place in envelopes.indices where !versions.supports(.roomReports, at: envelopes[place].to) {
                 guard case .heartbeatReply(var reply) = envelopes[place].message else { continue }
                 if !versions.supports(.reluctanceReasons, at: envelopes[place].to) {
                     reply.reluctance = min(reply.reluctance, .asked)
-                } else if reply.reluctance == .outOfMemory {
+                } else if reply.reluctance == .diskFull
+                    || reply.reluctance == .outOfMemory
+                        && !versions.supports(.memoryReluctance, at: envelopes[place].to)
+                {
                     reply.reluctance = .full
                 }
                 envelopes[place].message = .heartbeatReply(reply)

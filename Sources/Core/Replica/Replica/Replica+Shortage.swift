@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclineLockCore
+package import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRaftCore
@@ -14,10 +16,23 @@ extension Replica {
     }
 
     /// On each tick. A replica has to store whatever its leader accepts, so only the leader can refuse for it.
-    mutating func watchMemoryOfFollowers(now: Instant) {
-        guard shortage == nil || shortage == .followerMemory else { return }
-        let found: Shortage? = isLeading && raft.hasFollowerOutOfMemory(now: now) ? .followerMemory : nil
+    mutating func watchRoomOfFollowers(now: Instant) {
+        guard shortage?.isOfFollowers ?? true else { return }
+        var found: Shortage?
+        if isLeading, raft.hasFollowerOutOfMemory(now: now) { found = .followerMemory }
+        if isLeading, raft.needsFullFollower { found = .followerDisks }
         if found != shortage { note(found) }
+    }
+
+    /// What the shard takes of a node. Adding it up takes a step for each queue.
+    package var size: ShardSize {
+        var size = ShardSize(shard: shard)
+        size.keyBytes = state.cache.store.isWrittenBack ? 0 : state.cache.store.countedBytes
+        size.keptKeyBytes = max(0, size.keyBytes - state.cache.store.evictableBytes)
+        size.memoryBytes = state.cache.store.memoryBytes + state.queues.memoryBytes + state.locks.memoryBytes
+        size.stateBytes = snapshots.nextStateBytes(of: state, last: raft.snapshotStateBytes)
+        size.bodyBytes = Int(clamping: state.queues.bodyBytes)
+        return size
     }
 
     func refuses(_ command: ShardCommand, for shortage: Shortage) -> Bool {
@@ -33,5 +48,6 @@ extension Replica {
 }
 
 extension Shortage {
+    var isOfFollowers: Bool { self == .followerMemory || self == .followerDisks }
     fileprivate var isOfLimitedMemory: Bool { if case .memoryLimit = self { true } else { self == .followerMemory } }
 }

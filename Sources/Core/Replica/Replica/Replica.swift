@@ -95,7 +95,7 @@ package struct Replica: Sendable {
             drive(.tick, now, &effects)
             if raft.hasForgotten { tellStanding(now, &effects) }
             keepTime(now, &effects)
-            watchMemoryOfFollowers(now: now)
+            watchRoomOfFollowers(now: now)
             freeRoom(now, &effects)
         case .date(let milliseconds): clock.wall = (milliseconds, now)
         case .message(let from, .vote(let request), let number) where request.transfer && isLeading:

@@ -12,12 +12,18 @@ struct SnapshotSchedule: Sendable {
         var bytes: Int
         var cacheBytes: Int
         var memoryBytes: Int
+        /// About the most that the state takes in a snapshot.
+        var encodedBytes: Int
 
         init(_ state: ShardState) {
             messages = state.queues.messageCount
             bytes = Int(clamping: state.queues.bodyBytes) + state.cache.store.bytes
             cacheBytes = state.cache.store.bytes
             memoryBytes = cacheBytes + state.queues.memoryBytes + state.locks.memoryBytes
+            // A key has less overhead there than in memory, and the index of a backlog is not all in memory.
+            encodedBytes =
+                memoryBytes - state.cache.store.count * CacheEntry.overhead / 2 + messages * 16
+                + max(0, state.cache.transactions.growth)
         }
     }
 
@@ -47,6 +53,13 @@ struct SnapshotSchedule: Sendable {
 
     /// The log that stays in memory behind a snapshot. Whoever misses more is sent the snapshot.
     var tailBytes: Int { max(64 << 10, max(stored.bytes, stored.memoryBytes) / 32) }
+
+    /// Estimates the size of the next snapshot without its bodies. The last one shows what the count leaves out, such as
+    /// the entries of streams that are compressed in memory.
+    func nextStateBytes(of state: ShardState, last: Int) -> Int {
+        let counted = Holdings(state).encodedBytes
+        return counted + min(max(0, last - stored.encodedBytes), 4 * counted)
+    }
 
     /// Whether so much of the last snapshot is gone that another one frees room worth its cost. A purge is one short
     /// entry, so the log's growth does not show that. On a full disk a smaller gain is worth it.

@@ -17,12 +17,16 @@ extension ClusterCommand {
     ) async throws -> Bool {
         let began = ContinuousClock.now
         var answered = began
+        var told: Set<String> = []
         defer { Console.status("") }
         while timeout.duration.map({ began.duration(to: .now) < $0 }) ?? true {
             do {
                 let cluster = try await ClusterRequests.cluster(addresses)
                 answered = .now
                 if cluster.mapVersion ?? 0 >= version, try isDone(cluster) { return true }
+                for warning in cluster.warnings ?? [] where told.insert(warning).inserted {
+                    Console.note("warning: \(warning)")
+                }
             } catch let error as HTTPError where !error.isDenial && answered.duration(to: .now) < outageLimit {
                 Console.status("no node answers")
             }

@@ -56,6 +56,7 @@ extension EngineConfiguration {
         cache.requestor.flushInterval = settings.cacheFlush
 
         log.segmentBytes = settings.walSegmentBytes
+        snapshots.reserveBytes = max(snapshots.reserveBytes, settings.walSegmentBytes / 2)
         tickInterval = min(tickInterval, settings.heartbeat / 4)
         scrubPause = settings.scrubPause
         memoryLimit = settings.memoryLimit

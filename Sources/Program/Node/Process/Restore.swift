@@ -51,11 +51,9 @@ package final class Restore: Sendable {
             shardCount: header.shardCount,
             configuration: ClusterConfiguration(settings)
         )
-        var (logSettings, snapshotSettings) = (LogSettings(), SnapshotSettings())
+        var logSettings = LogSettings()
         logSettings.segmentBytes = settings.walSegmentBytes
-        // With a reserve a snapshot is written again on a full disk, but a pipe can be read only once.
-        snapshotSettings.reserveBytes = 0
-        let storage = try NodeStorage.open(directory, settings: logSettings, snapshots: snapshotSettings)
+        let storage = try NodeStorage.open(directory, settings: logSettings)
         let outcome = try fill(storage, of: directory, by: map, at: point)
         try storage.log.close()
         try directory.finishRestore()

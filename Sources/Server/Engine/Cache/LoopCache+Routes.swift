@@ -119,11 +119,11 @@ extension LoopCache {
         let query: CacheQuery
         switch request {
         case .take(let piece): query = .take(piece)
-        case .ask(let slot):
+        case .ask(let slot, let bytes):
             let limit = loop.storeLimit(of: source)
-            guard cache.census.withLock({ $0.hasRoom(forMoveFrom: shard, to: target, limit: limit) }) else {
-                return loop.step(shard, .cache(.slotAnswer(number: number, .later)))
-            }
+            let full = cache.census.withLock { $0.fullHolder(forMoveOf: bytes, from: shard, to: target, limit: limit) }
+            source.store.awaitedHolder = full.flatMap { loop.map[target].holders.dropFirst($0).first }
+            guard full == nil else { return loop.step(shard, .cache(.slotAnswer(number: number, .later))) }
             query = .mayTake(slot: slot)
         }
         loop.submit(.cache(query), to: target, timeout: nil) { [loop] response in

@@ -59,9 +59,11 @@ extension ShardLoop {
                 term: hosted.replica.raft.term.rawValue,
                 move: hosted.replica.moveReport
             )
-            guard let driver = hosted.replica.driver else { return lead }
-            lead.warnings = map.nodes.filter { $0.state == .active }.compactMap { node in
-                driver.unfitness(of: node.id, context.clock.now()).map { "\(node.name) gets no copies, because \($0)." }
+            lead.warnings = hosted.replica.driver?.obstacles(map, now: context.clock.now()) ?? []
+            if let move = map.layout.places.first(where: { $0.isMoving && $0.source == hosted.shard }),
+                let node = hosted.store.awaitedHolder.flatMap(map.name(of:))
+            {
+                lead.warnings.append(PlacementDriver.keysWait(for: move.target, at: node, lack: "store"))
             }
             return lead
         }

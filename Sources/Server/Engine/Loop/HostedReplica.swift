@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclinePlacementCore
 package import SynclinePrimitives
 import SynclineQueueCore
 package import SynclineRaftCore
@@ -31,6 +32,9 @@ package final class HostedReplica {
     var queueAge = QueueAgeScan()
     var commits = CommitTimer()
     var store = StoreStanding()
+    /// What the shard took of the node when it had applied that entry, and had that snapshot.
+    private(set) var size: ShardSize
+    private var measured: (applied: LogIndex, snapshot: LogIndex)?
     /// The replica was elected then, and its home of lines does not serve yet.
     var electedAt: Instant?
     /// The pieces of a snapshot that wait for their turn to be sent to a learner.
@@ -50,6 +54,16 @@ package final class HostedReplica {
         self.bodies = bodies
         bodiesIndex = replica.raft.snapshotIndex
         queueTotals = replica.state.queues.totals
+        size = ShardSize(shard: replica.shard)
+    }
+
+    /// Brings `size` up to date, and returns false if it was.
+    func measure() -> Bool {
+        let now = (replica.state.applied, replica.raft.snapshotIndex)
+        if let measured, measured == now { return false }
+        measured = now
+        size = replica.size
+        return true
     }
 
     /// A snapshot with these bodies is complete on disk. Called before the replica hears of it and releases the log: at

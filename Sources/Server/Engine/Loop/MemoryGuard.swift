@@ -45,6 +45,12 @@ package final class MemoryGuard: Sendable {
         return limit - used < 2 * Self.reserve(of: limit) + (1 << 30)
     }
 
+    /// The bytes that stored data could still take before work is refused. Cached copies would make room for it.
+    var roomBytes: Int {
+        guard let limit, let used = process.usedMemory() else { return .max }
+        return limit - Self.reserve(of: limit) * 4 / 3 - used + account.figures(used: used)[.copies]
+    }
+
     /// Whether the process holds so much more than its parts that the allocator may have some to give back.
     var isTrimWorthwhile: Bool {
         let figures = account.figures(used: process.usedMemory())

@@ -31,8 +31,9 @@ package final class NodeContext: @unchecked Sendable {
     let mapWatchers = MapWatchers()
     package let addresses = MemberAddresses()
     let replicas: ReplicaFactory
-    /// Each loop keeps here how far the shards that it leads have moved.
+    /// Each loop keeps here how far the shards that it leads have moved, and how large they are.
     let moves = Mutex(OrderedMap<Int, [MoveReport]>())
+    let sizes = Mutex(OrderedMap<Int, [ShardSize]>())
     let movePacer = Mutex(MovePacer())
     package let departure = Departure()
     package let failover = FailoverBoard()

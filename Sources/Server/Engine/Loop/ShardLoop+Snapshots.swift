@@ -16,7 +16,8 @@ extension ShardLoop {
     private static let leastSegments = 8
 
     /// With more segments, the shards that hold the oldest one are snapshotted. The log may be as large as the state,
-    /// or the disk's writes for a stored byte would grow with the store. On a full disk everything goes that can.
+    /// or the disk's writes for a stored byte would grow with the store. But it takes only half of the room that it
+    /// has, since it grows on while the snapshots are written. On a full disk everything goes that can.
     var maxSegments: Int {
         guard shortage == nil else { return shortage == .space ? 1 : Self.leastSegments }
         #if PLANTED_BUGS
@@ -24,10 +25,8 @@ extension ShardLoop {
                 return max(Self.leastSegments, context.snapshotBytes.load(ordering: .relaxed))
             }
         #endif
-        return max(
-            Self.leastSegments,
-            context.snapshotBytes.load(ordering: .relaxed) / context.configuration.log.segmentBytes
-        )
+        let state = context.snapshotBytes.load(ordering: .relaxed) / context.configuration.log.segmentBytes
+        return min(max(Self.leastSegments, state), max(1, (disk.segments + spareSegments) / 2))
     }
 
     func noteSnapshotBytes() {

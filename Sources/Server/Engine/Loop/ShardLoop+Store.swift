@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Synchronization
 import SynclineCacheCore
+import SynclineLoopSupport
 import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineReplica
@@ -12,6 +13,8 @@ struct StoreStanding {
     var admittedBytes = 0
     var sent: StoreReport?
     var sentAt = Instant.zero
+    /// The node whose store had no room when this leader last asked to move keys.
+    var awaitedHolder: NodeID?
 }
 
 /// Keeps the node's `StoreCensus` in step with the replicas and with the other nodes, and tells each home its room.
@@ -27,7 +30,16 @@ extension ShardLoop {
         )
     }
 
-    func placeStore() { context.cache.census.withLock { [map] in $0.place(map.shards.map(\.holders)) } }
+    func placeStore() {
+        context.cache.census.withLock { [map] in $0.place(map.shards.map(\.holders)) }
+        upkeep?.slotsToSpread = map.isSpreadingKeys ? map.slotsToMove : nil
+    }
+
+    /// Lets the first loop know the sizes of the shards that are led here.
+    func shareSizes(of leaders: [HostedReplica]) {
+        let sizes = leaders.filter { $0.replica.isReadyLeader }.map(\.size)
+        context.sizes.withLock { $0[index] = sizes }
+    }
 
     /// Due before a step in which a home may admit writes.
     func tellRoom(to hosted: HostedReplica) {
@@ -57,6 +69,12 @@ extension ShardLoop {
     /// Due on each tick.
     func watchStore(_ now: Instant) {
         guard hasStore else { return }
+        if let upkeep {
+            let limit = min(context.configuration.replica.maxCacheBytes, StoreRoom.maxBytes)
+            let slots = upkeep.slotsToSpread
+            let isOutrun = context.cache.census.withLock { $0.watchSpread(slotsLeft: slots, limit: limit, now: now) }
+            if isOutrun { context.budget.commits.pause() }
+        }
         let evicts = context.configuration.replica.limits.cachePolicies.evicts
         if evicts { context.cache.census.withLock { $0.expire(now: now) } }
         var plan: (limit: Int, orders: OrderedMap<ShardID, StoreOrder>)?

@@ -65,6 +65,7 @@ package final class ShardLoop: @unchecked Sendable {
     /// The next turn waits for the batch in flight.
     var isGathering = false
     var shortage: Shortage?
+    var disk = DiskStanding()
     private var nextLook = Instant.zero
     /// The time for all steps of the messages that have just been read together.
     var arrival: Instant?
@@ -221,7 +222,7 @@ package final class ShardLoop: @unchecked Sendable {
         watchStore(now)
         backingStore?.tick(clock.now())
         upkeep?.watchMemory(clock.now())
-        watchShortage()
+        watchShortage(now)
         if hasShards { reportProgress(now) }
         upkeep?.watchHealth(now)
         upkeep?.scrubber.tick(now)
@@ -243,14 +244,18 @@ package final class ShardLoop: @unchecked Sendable {
         watchRepairs(now)
         bodyCache.releaseIfIdle(now: now)
         noteSnapshotBytes()
+        measureDisk()
+        shareSizes(of: leaders)
+        if index == 0 { context.budget.commits.tick() }
         beginNextSnapshot()
         if isRefilling { watchRefilling() }
     }
 
     /// A full disk or memory, and shards whose old entries keep the log long.
-    private func watchShortage() {
+    private func watchShortage(_ now: Instant) {
         let status = context.writer.board.current
-        let found = status.shortage ?? context.memoryGuard.shortage
+        let isDiskFull = watchDisk(status, now: now)
+        let found = status.shortage ?? (isDiskFull ? .space : context.memoryGuard.shortage)
         if found != shortage {
             shortage = found
             if let refusal = status.refusal {

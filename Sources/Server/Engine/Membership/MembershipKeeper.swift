@@ -173,9 +173,19 @@ package final class MembershipKeeper {
     }
 
     /// A snapshot that arrives could take the room of the log's next segment long before the log notices.
-    private var hasRoom: Bool {
-        loop.shortage == nil
-            && context.directory.freeBytes ?? .max >= context.configuration.log.segmentBytes
+    private var hasRoom: Bool { loop.shortage == nil && loop.spareSegments > 0 }
+
+    private var room: NodeRoom {
+        // Snapshots would shorten the log to the two segments that it needs beside the next one.
+        let logBytes = (loop.disk.segments - 2) * context.configuration.log.segmentBytes
+        var room = NodeRoom(
+            storeLimit: context.configuration.replica.maxCacheBytes,
+            memoryBytes: context.memoryGuard.roomBytes,
+            diskBytes: loop.disk.surplusBytes + logBytes
+        )
+        room.filled = loop.map.shardIDs.filter { loop.map[$0].voters.contains(context.node) }
+        room.led = context.sizes.withLock { $0.values.flatMap { $0 } }
+        return room
     }
 
     /// Every replica of the system shard is told, so that this node need not know which of them leads.
@@ -193,6 +203,8 @@ package final class MembershipKeeper {
         report.slots = reportedSlots
         let needsRoom = context.cache.census.withLock { $0.mostBytes } > context.configuration.replica.maxCacheBytes / 2
         report.needsRoom = needsRoom
+        let room = room
+        report.room = room
         nextReport = now + context.configuration.reportInterval
         loop.step(.system, .cluster(.report(from: context.node, report)))
         for node in loop.map[.system].holders + loop.map[.system].leaving {
@@ -201,6 +213,7 @@ package final class MembershipKeeper {
             let movesSlots = loop.peerVersions.supports(.slotMoves, at: node)
             report.slots = movesSlots ? reportedSlots : []
             report.needsRoom = movesSlots && needsRoom
+            report.room = loop.peerVersions.supports(.roomReports, at: node) ? room : nil
             send(.report(report), to: node)
         }
     }

@@ -24,6 +24,8 @@ package final class NodeUpkeep {
     var lastTrim = Instant.zero
     /// Whether memory needs a look on every tick, which is a sixth of what an idle node does.
     var isMemoryNear = false
+    /// The slots that have yet to move, while the keys are spreading.
+    var slotsToSpread: Int?
 
     var context: NodeContext { loop.context }
     var log: Logger { loop.log }

@@ -115,7 +115,8 @@ final class BodyCompactor {
         let segments = zip(previous, live).map {
             CompactionPlan.Segment(fileBytes: Int($0.info.fileBytes), messages: Int($0.info.messages), live: $1)
         }
-        let actions = CompactionPlan.actions(segments, freshBytes: freshBytes, mergeBytes: settings.mergeBytes)
+        let wanted = CompactionPlan.actions(segments, freshBytes: freshBytes, mergeBytes: settings.mergeBytes)
+        let actions = CompactionPlan.limit(wanted, of: segments, toBytes: settings.rewriteBytes)
         var rewritten = BodyBlockBuilder(blockBytes: settings.blockBytes)
         for (segment, action) in zip(previous, actions) {
             switch segment.action(planned: action) {

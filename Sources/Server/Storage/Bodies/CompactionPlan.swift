@@ -46,6 +46,17 @@ enum CompactionPlan {
         return actions
     }
 
+    /// Puts off the rewrites that the disk has no room for, since they would fail the snapshot that frees the log.
+    static func limit(_ actions: [Action], of segments: [Segment], toBytes bytes: Int) -> [Action] {
+        var left = bytes
+        return zip(actions, segments).map { action, segment in
+            guard action == .rewrite else { return action }
+            guard segment.liveBytes <= left else { return .keep }
+            left -= segment.liveBytes
+            return .rewrite
+        }
+    }
+
     /// The end of the longest run from `start` that is worth joining; nil when there is none of two or more.
     private static func mergeEnd(
         _ items: [(bytes: Int, isWritten: Bool)],

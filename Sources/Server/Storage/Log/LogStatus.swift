@@ -10,6 +10,8 @@ package struct LogSettings: Sendable {
     package var preparesInBackground = true
     /// Told of every sync that had something to write: its time in nanoseconds (write included) and its size.
     package var onSync: (@Sendable (_ nanoseconds: UInt64, _ bytes: Int, _ records: UInt64) -> Void)?
+    /// Where the log finds room for a short segment when the disk has none for a whole one.
+    var reserve: SnapshotReserve?
 
     package init() {}
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Glibc
+import SynclinePrimitives
 import SynclineWire
 
 /// Makes the segment after the current one ready ahead of need, removes dead ones and syncs the inventory, all off the
@@ -26,6 +27,7 @@ final class SegmentPreparer: Sendable {
     private let bytes: Int
     private let files: FileSystem
     private let inventory: InventoryFile
+    private let reserve: SnapshotReserve?
     let board = LogStatusBoard()
     private let state = Monitor(State())
     private let isBackground: Bool
@@ -48,6 +50,7 @@ final class SegmentPreparer: Sendable {
         bytes = settings.segmentBytes
         files = data.files
         inventory = data.inventory
+        reserve = settings.reserve
         isBackground = settings.preparesInBackground
     }
 
@@ -71,21 +74,31 @@ final class SegmentPreparer: Sendable {
     /// - Parameter minimum: a larger one is made on the spot when one record needs more than a segment.
     /// - Throws: `.short` when there is no room for it.
     func take(minimum: Int) throws(StorageError) -> (path: String, bytes: Int) {
-        if minimum > bytes {
-            // Beside, not instead of, the one that is being prepared.
-            do throws(FileFailure) {
-                try make(largePath, minimum, urgent: true)
-            } catch {
-                _ = files.calls.unlink(largePath)
-                // All later batches wait behind this one, so the node must refuse new work.
-                board.update { $0.unwritten = error }
-                throw .short(error)
-            }
-            return (largePath, minimum)
+        guard minimum <= bytes else { return try makeOdd(minimum) }
+        do throws(StorageError) {
+            try ensureReady()
+        } catch {
+            guard case .short(let failure) = error, failure.shortage == .space, let reserve else { throw error }
+            // Without a record in the log, neither a removal nor a snapshot can free anything.
+            let size = max(minimum, min(bytes / 8, max(reserve.heldBytes / 4, Self.pieceBytes)))
+            reserve.release(size + Self.pieceBytes)
+            return try makeOdd(size)
         }
-        try ensureReady()
         state.update { $0.slot = .taken }
         return (readyPath, bytes)
+    }
+
+    /// Makes a segment of another size on the spot, beside the one that is being prepared.
+    private func makeOdd(_ size: Int) throws(StorageError) -> (path: String, bytes: Int) {
+        do throws(FileFailure) {
+            try make(largePath, size, urgent: true)
+        } catch {
+            _ = files.calls.unlink(largePath)
+            // All later batches wait behind this one, so the node must refuse new work.
+            board.update { $0.unwritten = error }
+            throw .short(error)
+        }
+        return (largePath, size)
     }
 
     /// Returns when a segment is ready.
@@ -155,6 +168,7 @@ final class SegmentPreparer: Sendable {
                 let left = removeAll(numbers)
                 removalsRest = !left.isEmpty
                 state.exchange { $0.removals = left + $0.removals }
+                if hasFailed { prepare() }
             case .prepare: prepare()
             case .none:
                 removalsRest = false

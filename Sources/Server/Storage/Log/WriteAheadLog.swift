@@ -147,7 +147,14 @@ package final class WriteAheadLog {
     package func ensureRoom(_ bytes: Int) throws(StorageError) {
         try ensureUsable()
         if isShort { try sync() }
-        if offset + pending.count + bytes > capacity, bytes <= settings.segmentBytes { try preparer.ensureReady() }
+        guard offset + pending.count + bytes > capacity, bytes <= settings.segmentBytes else { return }
+        do throws(StorageError) {
+            try preparer.ensureReady()
+        } catch {
+            guard settings.reserve != nil else { throw error }
+            // Only a short segment can be had, which has to be made for all of these bytes.
+            try beginSegment(fitting: bytes)
+        }
     }
 
     /// Whether about this many bytes fit the current segment, so that appending them neither waits nor fails for want

@@ -22,7 +22,8 @@ extension SnapshotDirectory {
         guard chunk.offset <= metadata.size, UInt64(chunk.bytes.count) <= metadata.size - chunk.offset,
             SnapshotFile.fileBytes(metadata) != nil, metadata.size < 1 << 48
         else { throw .badChunk(shard: shard, reason: "it reaches past the snapshot's end") }
-        let folder = folder(shard)
+        // A new replica must not take the room that the others count on.
+        let folder = folder(shard, usesReserve: reserve.hasClaim(shard))
         return try activity(shard).state.withLockIfAvailable { (state) throws(StorageError) -> UInt64 in
             do throws(StorageError) {
                 var reception = try resumed(metadata, folder, state.reception)
@@ -68,7 +69,7 @@ extension SnapshotDirectory {
         _ shard: ShardID,
         _ metadata: SnapshotMetadata
     ) throws(StorageError) -> (state: ByteSource, bodies: BodyManifest) {
-        let folder = folder(shard)
+        let folder = folder(shard, usesReserve: true)
         do throws(StorageError) {
             guard let reception = try SnapshotReception.resume(metadata, folder, bodies), reception.isWhole,
                 let parts = reception.parts

@@ -11,6 +11,7 @@ extension SnapshotDirectory {
     package func removeOlder(_ shard: ShardID, than metadata: SnapshotMetadata) throws(StorageError) {
         readers.release()
         try remove(shard, keeping: metadata, isStart: false)
+        reserve.settle(shard)
     }
 
     /// Removes every file of a replica. Call it once the log's record of the deletion is durable, and before another
@@ -23,6 +24,7 @@ extension SnapshotDirectory {
             try io { () throws(FileFailure) in try folder.remove(folder.names().filter { $0 == "receiving.partial" }) }
         }
         try remove(shard, keeping: nil, isStart: true)
+        reserve.settle(shard, isDeleted: true)
     }
 
     /// At a start, before anything runs: removes all that the recorded snapshot, nil for none, does not name.

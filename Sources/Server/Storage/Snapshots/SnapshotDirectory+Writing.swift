@@ -50,23 +50,10 @@ extension SnapshotDirectory {
         previous: BodyManifest,
         _ contents: SnapshotContents
     ) throws(StorageError) -> (metadata: SnapshotMetadata, bodies: BodyManifest) {
-        defer { reserve.refill() }
-        do throws(StorageError) {
-            return try store(shard, index, term, membership, previous, contents)
-        } catch .io(let failure) where failure.shortage == .space && reserve.release() {
-            return try store(shard, index, term, membership, previous, contents)
-        }
-    }
-
-    private func store(
-        _ shard: ShardID,
-        _ index: LogIndex,
-        _ term: Term,
-        _ membership: Membership,
-        _ previous: BodyManifest,
-        _ contents: SnapshotContents
-    ) throws(StorageError) -> (metadata: SnapshotMetadata, bodies: BodyManifest) {
-        let folder = folder(shard)
+        let folder = folder(shard, usesReserve: true)
+        var settings = settings
+        settings.rewriteBytes = reserve.optionalBytes
+        reserve.prepareForFiles()
         let activity = activity(shard)
         activity.state.withLock { $0.writers += 1 }
         var made: [String] = []
@@ -96,6 +83,7 @@ extension SnapshotDirectory {
             // Segments that a snapshot file names go with it, when a later one is recorded or at the next start; and
             // so does what cannot be removed now.
             for name in made where !isNamed { _ = folder.files.calls.unlink(folder.path + "/" + name) }
+            reserve.settle(shard)
             throw error
         }
     }

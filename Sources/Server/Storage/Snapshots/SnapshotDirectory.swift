@@ -13,7 +13,7 @@ package import SynclineRaftCore
 /// ….bodies.part                 one of its segments
 /// ```
 ///
-/// Beside them `reserve` keeps some room (`SnapshotReserve`).
+/// Beside them `reserve` keeps the room for the next ones (`SnapshotReserve`).
 ///
 /// A snapshot counts from the moment that the log's record of it is durable. Everything that the recorded one does not
 /// name is of no use and goes: after the record (`removeOlder`) and at the next start. No failure here endangers what
@@ -25,7 +25,7 @@ package final class SnapshotDirectory: Sendable {
     let bodies: BodyFiles
     let names: BodySegmentNames
     let readers: SnapshotReaders
-    let reserve: SnapshotReserve
+    package let reserve: SnapshotReserve
     private let path: String
     private let files: FileSystem
     private let shards = Mutex<[ShardID: ShardActivity]>([:])
@@ -37,11 +37,12 @@ package final class SnapshotDirectory: Sendable {
         self.settings = settings
         bodies = BodyFiles(directory.files, limit: settings.openFiles, onDamage: settings.onDamage)
         readers = SnapshotReaders(settings)
-        reserve = SnapshotReserve(path: path + "/reserve", bytes: settings.reserveBytes, files: files)
+        reserve = SnapshotReserve(directory, spareBytes: settings.reserveBytes)
     }
 
-    func folder(_ shard: ShardID) -> ShardFolder {
-        ShardFolder(shard: shard, path: "\(path)/\(shard.rawValue)", files: files)
+    func folder(_ shard: ShardID, usesReserve: Bool = false) -> ShardFolder {
+        let files = usesReserve ? reserve.lending(to: shard) : files
+        return ShardFolder(shard: shard, path: "\(path)/\(shard.rawValue)", files: files)
     }
 
     func activity(_ shard: ShardID) -> ShardActivity {

@@ -14,8 +14,10 @@ package struct SnapshotSettings: Sendable {
     /// The bytes written to a file between two syncs, so that the log's syncs on the same disk do not wait behind a
     /// whole snapshot.
     package var syncBytes = 4 << 20
-    /// Kept free for a snapshot that finds the disk full.
+    /// What the reserve keeps beyond the room for the next snapshots, or 0 to keep no reserve.
     package var reserveBytes = 4 << 20
+    /// The most that one snapshot copies out of old body segments.
+    var rewriteBytes = Int.max
     /// Segment files kept open for reading. Those of removed segments still in use come on top.
     package var openFiles = 128
     /// The time without a read after which a transfer's files are released.
