@@ -12,7 +12,10 @@ import Testing
 
 private struct SilentPeer: RelayPeers {
     let reachable = [NodeID(1)]
+    let awaited = [NodeID(1)]
+    let timeout = Interval.milliseconds(500)
 
+    func name(of node: NodeID) -> String { "far" }
     func send(_ message: [UInt8], to node: NodeID) {}
 }
 
@@ -170,6 +173,29 @@ struct LossTests {
         let talk = try CacheTalk(CacheWorld(channels: ChannelHub(peers: SilentPeer())))
         try talk.say(String(repeating: "MULTI|PUBLISH c m|EXEC|", count: 20) + "PING")
         #expect(try talk.heardLater().hasSuffix("+PONG/"))
+    }
+
+    @Test(
+        "a count or list fails for want of a node that runs",
+        arguments: [
+            "PUBSUB NUMSUB c", "PUBSUB NUMPAT", "PUBSUB CHANNELS", "PUBSUB SHARDNUMSUB c", "PUBSUB SHARDCHANNELS",
+            "MULTI|PUBSUB NUMPAT|EXEC", "EVAL return(redis.call('PUBSUB','NUMPAT')) 0", "CLIENT LIST",
+            "CLIENT KILL TYPE pubsub", "CLIENT UNBLOCK 7",
+        ]
+    )
+    func silentNode(commands: String) throws {
+        let administration = FakeAdministration(silentNodes: ["far"])
+        let talk = try CacheTalk(CacheWorld(channels: ChannelHub(peers: SilentPeer()), administration: administration))
+        let heard = try talk.say(commands) + talk.heardLater()
+        #expect(heard.contains("-UNAVAILABLE the answer would be incomplete, because far did not answer"))
+    }
+
+    @Test("PUBLISH and the commands for a client of this node do not fail for a silent node")
+    func needlessNode() throws {
+        let administration = FakeAdministration(silentNodes: ["far"])
+        let talk = try CacheTalk(CacheWorld(channels: ChannelHub(peers: SilentPeer()), administration: administration))
+        let commands = "PUBLISH c m|EVAL return(redis.call('PUBLISH','c','m')) 0|CLIENT UNBLOCK 1"
+        #expect(try talk.say(commands) + talk.heardLater() == ":0/:0/:0/")
     }
 
     @Test("a subscription is confirmed only when the node has its links")

@@ -48,7 +48,9 @@ struct PatternTests {
 
     @Test(
         "the counting of receivers makes a transaction pause",
-        arguments: ["MULTI|PUBLISH % 1|PING|EXEC", "EVAL return(redis.call('publish',ARGV[1],1)+1) 0 %"]
+        arguments: [
+            "MULTI|PUBLISH % 1|PUBLISH % 2|PUBLISH % 3|EXEC", "EVAL return(redis.call('publish',ARGV[1],1)+1) 0 %",
+        ]
     )
     func pause(commands: String) throws {
         let talk = try CacheTalk()
@@ -56,6 +58,6 @@ struct PatternTests {
         try listener.say(fullShare("a"))
         let early = try talk.say(commands.replacing("%", with: String(repeating: "c", count: 30)))
         let late = try talk.heardLater()
-        #expect(!early.contains(":") && ["*2/:0/+PONG/", ":1/"].contains(late))
+        #expect(!early.contains(":") && ["*3/:0/:0/:0/", ":1/"].contains(late))
     }
 }

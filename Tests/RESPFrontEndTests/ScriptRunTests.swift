@@ -309,6 +309,10 @@ struct ScriptStoreTests {
     private final class Link: RelayPeers {
         let sent = Mutex<[[UInt8]]>([])
         var reachable: [NodeID] { [NodeID(1)] }
+        var awaited: [NodeID] { reachable }
+        let timeout = Interval.milliseconds(5_000)
+
+        func name(of node: NodeID) -> String { "far" }
 
         func send(_ message: [UInt8], to node: NodeID) { sent.withLock { $0.append(message) } }
 
@@ -344,6 +348,19 @@ struct ScriptStoreTests {
         #expect(try near.heard() == "+OK/")
         exchange(near, far)
         #expect(try near.heard() == unknown)
+    }
+
+    @Test("SCRIPT FLUSH is repeated until the other node confirms it, and else fails", arguments: [true, false])
+    func lostFlush(arrives: Bool) throws {
+        let (near, far) = try nodes()
+        try far.say("EVAL return(1) 0")
+        #expect(try near.say("SCRIPT FLUSH") == "")
+        toFar.sent.withLock { $0 = [] }
+        #expect(try near.heardLater() == "")
+        if arrives { exchange(near, far) }
+        near.world.loop.advanceTime(by: .seconds(5))
+        #expect(try near.heard().contains(arrives ? "+OK" : "far did not answer"))
+        #expect(far.world.services.scripts.count == (arrives ? 0 : 1))
     }
 
     @Test("a node asks the others for a script that it lacks, and waits 100 ms at most")

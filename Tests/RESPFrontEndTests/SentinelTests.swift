@@ -44,20 +44,15 @@ struct SentinelTests {
         #expect(talk.isOpen == hasAsked)
     }
 
-    @Test func offersOfAReplicaAreRememberedForABoundedNumberOfHosts() throws {
-        let seekers = ReplicaSeekers()
-        let now = world.loop.now
-        let clients = try (0...4_096).map { number in
-            let channel = EmbeddedChannel(loop: world.loop)
-            try channel.connect(to: SocketAddress(ipAddress: "127.0.\(number / 256).\(number % 256)", port: 9)).wait()
-            return ClientEntry(id: UInt64(number), channel: channel, now: now)
-        }
-        for client in clients.dropLast() { seekers.noteOffer(to: client, at: now) }
-        #expect(clients.count { seekers.hasFollowedOffer($0, at: now) } == 4_096)
-        let newest = try #require(clients.last)
-        seekers.noteOffer(to: newest, at: now)
-        #expect(seekers.hasFollowedOffer(newest, at: now))
-        #expect(clients.count { seekers.hasFollowedOffer($0, at: now) } <= 4_096)
+    @Test func theNamedNodeIsNoSentinelAndStaysMasterWhoeverSeeksAReplica() throws {
+        var configuration = RESPServerConfiguration()
+        configuration.replicaPort = 7_703
+        let world = CacheWorld(configuration)
+        configuration.failover.note(namedAddress: "node-0:7700")
+        #expect(try CacheTalk(world).say("SENTINEL REPLICAS syncline").contains("$4/name/$11/node-0:7703/"))
+        #expect(try CacheTalk(world).say("ROLE|INFO SENTINEL") == "*3/$6/master/:0/*0/$0//")
+        configuration.failover.note(namedAddress: "b:1")
+        #expect(try CacheTalk(world).say("INFO SENTINEL").contains("address=b:1"))
     }
 
     @Test func onlyItsSubscribersHearOfEachSwitch() throws {

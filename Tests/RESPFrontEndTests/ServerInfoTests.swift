@@ -47,9 +47,16 @@ struct ServerInfoTests {
         #expect(info["qbuf"] == "10" && info["tot-mem"] == "10")
     }
 
-    private func info(_ section: String, keys: [KeyFigures] = []) async -> String {
+    private func info(_ section: String, keys: [KeyFigures?] = []) async -> String {
         let facts = ServerInfo.Facts(services: CacheWorld().services, protocolPort: 1, cache: nil, now: .now())
         return ServerInfo.info([section], facts, await FakeAdministration().status(), keys: keys)
+    }
+
+    @Test("INFO names the databases that it has not counted")
+    func uncounted() async {
+        #expect(
+            await info("keyspace", keys: [nil, KeyFigures(), nil]) == "# Keyspace\r\nsyncline_uncounted:db0 db2\r\n"
+        )
     }
 
     @Test("INFO keyspace tells how many keys there are, how many of them expire, and when on average")

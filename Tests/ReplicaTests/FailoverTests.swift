@@ -69,6 +69,22 @@ struct FailoverTests {
         }
     }
 
+    /// A step is a second. In it the node lacks its lease (`-`), a link (`x`) or both (`#`), or gets a new link (`n`).
+    @Test(arguments: [
+        ("..---..", "......."), ("..xxn..", "......."), ("--n..", "....."), ("..##..", "..!!.."), ("#-.", "!.."),
+        (".n-.", "..!."), (".-n.", "..!."), (".n.....-.....n", ".............."),
+    ])
+    func aNodeClosesItsSubscribersIfItHasLackedItsLeaseAndALink(steps: String, closings: String) {
+        var watch = FailoverWatch(patience: .milliseconds(5_000))
+        let found = steps.enumerated().map { second, step in
+            let (now, hasLease) = (Instant.zero + .milliseconds(UInt64(second) * 1_000), !"-#".contains(step))
+            if step == "n" { watch.noteNewLink() }
+            _ = watch.tick(view: CacheView(), own: hasLease ? members[0] : nil, isCandidate: true, now: now)
+            return watch.mayBeLeftOut(hasLease: hasLease, hasAllLinks: !"x#".contains(step), now: now) ? "!" : "."
+        }
+        #expect(found.joined() == closings)
+    }
+
     @Test func theSilenceOfOthersDoesNotCountDuringItsOwnPause() {
         var watch = FailoverWatch(patience: .milliseconds(5_000))
         let steps: [(second: UInt64, reaches: Bool, isLinked: Bool)] = [

@@ -4,6 +4,7 @@ import NIOEmbedded
 import Synchronization
 import SynclinePorts
 import SynclinePrimitives
+import SynclineScriptCore
 import Testing
 
 @testable import SynclineLoopSupport
@@ -12,8 +13,13 @@ import Testing
 /// The notes on their way to the only other node.
 private final class Link: RelayPeers {
     let reachable = [NodeID(1)]
+    let isRunning = Mutex(true)
     private let notes = Mutex<[[UInt8]]>([])
+    let timeout = Interval.milliseconds(5_000)
 
+    var awaited: [NodeID] { isRunning.withLock { $0 } ? reachable : [] }
+
+    func name(of node: NodeID) -> String { "far" }
     func send(_ message: [UInt8], to node: NodeID) { notes.withLock { $0.append(message) } }
 
     func empty(into hub: ChannelHub?) {
@@ -50,6 +56,12 @@ private final class Pair {
         }
     }
 
+    func count() {
+        sender.ask(.subscribers([[1]]), for: Authenticator().anonymousLogin, on: loop) { self.results.append($0) }
+    }
+
+    func hasCounted(_ count: Int64) -> Bool { results.last == .scripted(.array([.bulk([1]), .integer(count)])) }
+
     func carry() {
         forth.empty(into: receiver)
         back.empty(into: sender)
@@ -71,6 +83,48 @@ struct ChannelHubTests {
         pair.publish(3)
         pair.carry()
         #expect(pair.results.last == .count(1) && pair.heard == ["1", "2", "3"])
+    }
+
+    @Test("a count waits for a node that PUBLISH has given up on")
+    func lateCount() {
+        let pair = Pair()
+        pair.publish(1)
+        pair.loop.advanceTime(by: ChannelHub.patience)
+        pair.count()
+        pair.loop.advanceTime(by: .seconds(4))
+        #expect(pair.results == [.count(0)])
+        pair.carry()
+        #expect(pair.hasCounted(1))
+    }
+
+    @Test("a count goes on without a silent node only when that has ceased to run", arguments: [true, false])
+    func silentCount(keepsRunning: Bool) {
+        let pair = Pair()
+        pair.count()
+        pair.loop.advanceTime(by: .seconds(1))
+        pair.forth.isRunning.withLock { $0 = keepsRunning }
+        pair.loop.advanceTime(by: .seconds(keepsRunning ? 4 : 1))
+        #expect(keepsRunning ? pair.results == [.failed(.incomplete(without: ["far"]))] : pair.hasCounted(0))
+    }
+
+    @Test("a question is repeated when either node sees a new link", arguments: [true, false])
+    func lostQuestion(isSeenBySender: Bool) {
+        let pair = Pair()
+        pair.count()
+        pair.forth.empty(into: nil)
+        (isSeenBySender ? pair.sender : pair.receiver).receive(nil, from: NodeID(1))
+        for _ in 0..<2 { pair.carry() }
+        #expect(pair.hasCounted(1))
+    }
+
+    @Test("each message of a transaction is counted at all nodes")
+    func countsOfTransaction() {
+        let pair = Pair()
+        let messages = [1, 2, 1, 2].map { ChannelMessage(channel: [$0], payload: [0]) }
+        var counts: [Int] = []
+        pair.sender.send(messages, on: pair.loop) { counts = $0.counts }
+        pair.carry()
+        #expect(counts == [1, 0, 1, 0])
     }
 
     @Test("the next message or link shows a loss, and a new link alone is none", arguments: [true, false])

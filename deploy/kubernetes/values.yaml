@@ -59,10 +59,15 @@ service:
   type: ClusterIP
   annotations: {}
 
+# Whether the nodes open port 7703 as replicas, for Sentinel clients that check the role of one.
+replicaPort: false
+
 # A Service for each node, by which Sentinel clients outside of Kubernetes reach the node that they are sent to.
 external:
   # The `host:port` of each node, in their order, as those clients see it. README.md says what else to set.
   addresses: []
+  # With replicaPort, a further port for each of those hosts.
+  replicaPorts: []
   # With NodePort, the port of an address is the node port.
   type: LoadBalancer
   annotations: {}

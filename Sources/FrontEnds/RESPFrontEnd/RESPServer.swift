@@ -13,7 +13,7 @@ package final class RESPServer: Sendable {
     let services: RESPServices
     private let group: any EventLoopGroup
     private let requests: AsyncRequests
-    private let listener = Mutex<(any Channel)?>(nil)
+    private let listeners = Mutex<[any Channel]>([])
 
     /// `requests` must know the loops of `group`.
     package init(
@@ -48,6 +48,15 @@ package final class RESPServer: Sendable {
     /// Binds and begins to accept. Throws when the address cannot be bound.
     @discardableResult
     package func start(tls: TLSIdentity? = nil) async throws -> SocketAddress? {
+        try await listen(on: services.configuration.port, tls: tls, asReplica: false)
+    }
+
+    /// Does the same for the port at which the node calls itself a replica.
+    package func startReplica(on port: Int, tls: TLSIdentity?) async throws {
+        _ = try await listen(on: port, tls: tls, asReplica: true)
+    }
+
+    private func listen(on port: Int, tls: TLSIdentity?, asReplica: Bool) async throws -> SocketAddress? {
         let (services, requests) = (services, requests)
         let most = services.configuration.maximumClients + RESPServerConfiguration.surplus
         let bootstrap = ServerBootstrap.listener(group: group, backlog: services.configuration.backlog, limit: most)
@@ -58,26 +67,22 @@ package final class RESPServer: Sendable {
             .childChannelOption(.writeBufferWaterMark, value: .init(low: 64 << 10, high: 256 << 10))
         let channel = try await bootstrap.listen(
             host: services.configuration.host,
-            port: services.configuration.port,
+            port: port,
             behind: tls.map { TLSAcceptor($0, limit: most, refuse: Self.refusePlain) }
         ) { channel in
             KeepAlive.enable(on: channel)
             let caller = requests.caller(AccessContext(services.authenticator), on: channel.eventLoop)
-            try channel.pipeline.syncOperations.addHandler(RESPConnectionHandler(services, caller))
+            let handler = RESPConnectionHandler(services, caller, isAtReplicaPort: asReplica)
+            try channel.pipeline.syncOperations.addHandler(handler)
         }.get()
-        listener.withLock { $0 = channel }
+        listeners.withLock { $0.append(channel) }
         return channel.localAddress
     }
 
     /// Accepts no more, lets each connection finish what is in flight (waits are cancelled), and closes what is left
     /// after `grace`.
     package func stop(grace: TimeAmount = .seconds(2)) async {
-        let channel = listener.withLock { listener in
-            let channel = listener
-            listener = nil
-            return channel
-        }
-        try? await channel?.close().get()
+        for channel in listeners.withLock({ exchange(&$0, with: []) }) { try? await channel.close().get() }
         let entries = services.registry.entries
         for entry in entries { entry.channel.pipeline.fireUserInboundEventTriggered(ConnectionEvent.drain) }
         guard !entries.isEmpty else { return }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import NIOCore
 package import SynclineCacheCore
+package import SynclineFormats
 package import SynclineLoopSupport
 package import SynclinePorts
 package import SynclinePrimitives
@@ -48,6 +49,10 @@ package struct RESPServerConfiguration: Sendable {
     package var failover = FailoverBoard()
     /// The name of the master that Sentinel clients ask for.
     package var sentinelName = "syncline"
+    /// A second port, at which the node calls itself a replica.
+    package var replicaPort: Int?
+    /// The address at which clients reach that port, unless it has the host of the node's client address.
+    package var replicaAddress: HostPort?
     /// Whether a client that has not logged in may use the node as a Sentinel.
     package var isSentinelOpen = false
     /// Whether the cluster has reached feature level 7.

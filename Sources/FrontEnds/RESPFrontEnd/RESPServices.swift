@@ -30,7 +30,6 @@ package final class RESPServices: CommandContext {
     let tracking: TrackingBudget
     let startedAt: NIODeadline
     package let logger: Logger
-    let replicaSeekers = ReplicaSeekers()
     let cutOffs = LogThrottle()
     let limitLines = LogThrottle()
     let figures = CommandFigures()

@@ -414,6 +414,8 @@ package struct CachePage: Sendable, Equatable {
 }
 
 extension CacheFailure {
+    package static let noDatabases = needsUpgrade(for: "databases other than 0")
+
     package static func needsUpgrade(for things: String) -> CacheFailure {
         unavailable(
             reason: "\(things) need all nodes at this version (syncline cluster upgrade), and in a new "

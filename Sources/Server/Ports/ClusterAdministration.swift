@@ -24,6 +24,14 @@ package protocol ClusterAdministration: Sendable {
     func largestKeys() async -> (found: LargestKeys, silentNodes: [String])
     /// Puts a question of the services to all other members. `completion` is called once, on any thread.
     func askPeers(_ question: [UInt8], completion: @escaping @Sendable ([PeerAnswer]) -> Void)
+    /// Does the same for an answer that has to be complete. It waits as long as a request may, and leaves out the
+    /// members that have neither a lease nor a link.
+    /// - Parameter names: The members to ask, or nil for all.
+    func awaitPeers(
+        _ question: [UInt8],
+        among names: Set<String>?,
+        completion: @escaping @Sendable ([PeerAnswer]) -> Void
+    )
     /// Returns the shards that the node leads afterwards.
     func drain(_ node: String, _ isDrained: Bool) async throws(AdministrationError) -> [ShardID]
     func assignLeader(of shard: ShardID, to target: String) async throws(AdministrationError)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Synchronization
+package import SynclinePrimitives
 
 /// The engine's word to the front end on where Redis clients should be. Any thread may use it.
 package final class FailoverBoard: Sendable {
@@ -15,6 +16,7 @@ package final class FailoverBoard: Sendable {
     private let hasSuccessor = Atomic(false)
     private let isRequested = Atomic(false)
     private let address = Mutex<String?>(nil)
+    private let leaseHolders = Mutex<[NodeID]?>(nil)
     private let listener = Mutex<@Sendable (Change) -> Void> { _ in }
 
     package init() {}
@@ -31,6 +33,9 @@ package final class FailoverBoard: Sendable {
     /// The client address of the named node, once it is known.
     package var namedAddress: String? { address.withLock { $0 } }
 
+    /// The nodes that have a lease. Only a node that has one itself knows them.
+    package var running: [NodeID]? { leaseHolders.withLock { $0 } }
+
     package func listen(_ sink: @escaping @Sendable (Change) -> Void) { listener.withLock { $0 = sink } }
 
     /// Asks the engine to name another node. Returns false if no other could be named.
@@ -41,6 +46,8 @@ package final class FailoverBoard: Sendable {
     }
 
     package func takeRequest() -> Bool { isRequested.exchange(false, ordering: .relaxed) }
+
+    package func note(running: [NodeID]?) { leaseHolders.withLock { $0 = running } }
 
     package func note(hasSuccessor: Bool) { self.hasSuccessor.store(hasSuccessor, ordering: .relaxed) }
 

@@ -5,6 +5,12 @@ package import SynclinePrimitives
 package protocol RelayPeers: Sendable {
     /// The nodes that are connected and understand the messages.
     var reachable: [NodeID] { get }
+    /// The nodes without which no answer is complete: those that are connected or may have a lease.
+    var awaited: [NodeID] { get }
+    /// How long a client waits for them.
+    var timeout: Interval { get }
+
+    func name(of node: NodeID) -> String
 
     /// The message may be lost. Those that arrive keep their order.
     func send(_ message: [UInt8], to node: NodeID)

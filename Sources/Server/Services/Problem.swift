@@ -96,3 +96,17 @@ package struct Problem: Error, Equatable, Sendable, CustomStringConvertible {
 
     package static func notFound(_ what: String) -> Problem { Problem(.notFound, what) }
 }
+
+extension Problem {
+    /// The refusal of a count or list that should cover all nodes.
+    static func incomplete(without nodes: [String]) -> Problem {
+        Problem(.unavailable, "the answer would be incomplete, because \(silence(of: nodes)); try again")
+    }
+
+    /// The answer to a change that should reach all nodes.
+    static func unconfirmed(by nodes: [String]) -> Problem {
+        Problem(.partlyDone, "the command may not have reached all nodes, because \(silence(of: nodes)); repeat it")
+    }
+
+    private static func silence(of nodes: [String]) -> String { "\(nodes.joined(separator: ", ")) did not answer" }
+}

@@ -85,6 +85,10 @@ package struct Settings: Sendable {
     package var allowsWeakAdminToken: Bool { values.boolean("weak-admin-token") }
     package var sqsKey: SecretSetting? { values.secret("sqs-key") }
     package var sqsURL: String? { values.text("sqs-url").map { $0.hasSuffix("/") ? String($0.dropLast()) : $0 } }
+    package var replicaPort: Int? { values.integer("replica-port") == 0 ? nil : values.integer("replica-port") }
+    package var advertiseReplica: HostPort? {
+        values.addresses("advertise-replica").first?.withDefault(port: values.integer("replica-port"))
+    }
     package var isSentinelOpen: Bool { values.text("sentinel-auth") == "optional" }
     package var sentinelName: String { values.text("sentinel-name") ?? "syncline" }
     package var isVolumeEncrypted: Bool { values.boolean("encrypted-volume") }

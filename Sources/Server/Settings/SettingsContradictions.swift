@@ -85,12 +85,15 @@ struct SettingsContradictions {
     }
 
     private mutating func checkPorts() {
-        let keys = ["client-port", "http-port", "peer-port"]
-        let ports = [settings.clientPort, settings.httpPort, settings.peerPort]
+        let keys = ["client-port", "http-port", "peer-port", "replica-port"]
+        let ports = [settings.clientPort, settings.httpPort, settings.peerPort, settings.replicaPort].compactMap(\.self)
         for (index, port) in ports.enumerated() {
             for other in 0..<index where ports[other] == port {
-                add(keys[index], "\(keys[other]) already uses port \(port)", "give each of the three its own port")
+                add(keys[index], "\(keys[other]) already uses port \(port)", "give each its own port")
             }
+        }
+        if settings.replicaPort == nil, settings.advertiseReplica != nil {
+            add("advertise-replica", "the node has no port for replicas", "set replica-port too")
         }
     }
 

@@ -158,6 +158,16 @@ extension SettingDefinition {
                 "Whether Sentinel needs a token where data does. With `optional`, anybody may ask for the nodes' "
                     + "addresses and hear of failovers."
             ),
+        Self("replica-port", .integer(0...65535), default: "0")
+            .advanced(
+                "A second port for Redis clients, at which the node calls itself a replica. Sentinel sends those there "
+                    + "that ask for one. With 0 it sends them to `client-port`, where the node calls itself master."
+            ),
+        Self("advertise-replica", .address)
+            .advanced(
+                "The address at which clients reach `replica-port`. Set it behind a mapped port. It defaults to the "
+                    + "host of `advertise-client` and to `replica-port`."
+            ),
         Self("sqs-url", .text(maximumBytes: 300))
             .advanced(
                 "The scheme, host and port in the URLs of SQS queues. Without it, they are those of the request."

@@ -2,16 +2,18 @@
 """The nodes stand where Redis' Sentinels stood: their tools, replicas, other addresses, and clients without a token."""
 
 import pytest
+import redis
 
-from harness import HOST, Cluster, eventually, fields, run, same
+from harness import HOST, Cluster, eventually, fields, free_port, run, same
 from support.certificates import protect, settled
 from support.sentinel import named
 
 FLAGS = ["--shards", 2, "--request-timeout-ms", 1_000]
 READERS = {
     "ruby": ["-e", """require "redis"
-        node = {host: "127.0.0.1", port: ARGV[0].to_i}
-        print Redis.new(url: "redis://syncline", sentinels: [node], role: :slave).get("k")"""],
+        node = {host: "127.0.0.1", port: ARGV[0].to_i, password: ARGV[2]}
+        access = {password: ARGV[2], ssl: true, ssl_params: {ca_file: ARGV[1]}}
+        print Redis.new(url: "redis://syncline", sentinels: [node], role: :slave, **access).get("k")"""],
     "php": ["-r", """require 'Predis/Autoloader.php';
         Predis\\Autoloader::register();
         $options = ['replication' => 'sentinel', 'service' => 'syncline'];
@@ -34,7 +36,10 @@ def test_an_operator_checks_the_quorum_and_moves_the_name(cluster):
     listener.must("PSUBSCRIBE", "*")
     for _ in range(3):
         old = named(cluster)
-        assert f"address={HOST}:{old.port},slaves=1,sentinels=3" in ask("INFO", "sentinel")
+        for node in cluster:
+            info = node.resp()("INFO", "SENTINEL")
+            # Ray follows this section from server to server, until one has none.
+            assert info == "" if node is old else f"address={HOST}:{old.port},slaves=1,sentinels=3" in info
         eventually("there is a successor", lambda: ask("SENTINEL", "FAILOVER", "syncline") == "OK")
         *kind, text = listener.reply()
         same((kind, text.split()[:3]), (["pmessage", "*", "+switch-master"], ["syncline", HOST, str(old.port)]))
@@ -44,7 +49,6 @@ def test_an_operator_checks_the_quorum_and_moves_the_name(cluster):
     eventually("the quorum is lost", lambda: "NOQUORUM" in cluster[0].resp()("SENTINEL", "CKQUORUM", "syncline"))
 
 
-@pytest.mark.needs("ruby", "php")
 def test_a_sentinel_without_a_majority_calls_the_master_down(cluster):
     survivor = next(node for node in cluster if node is not named(cluster))
     assert "status=ok" in survivor.resp()("INFO", "sentinel")
@@ -54,37 +58,53 @@ def test_a_sentinel_without_a_majority_calls_the_master_down(cluster):
     eventually("the master is down", lambda: "status=sdown" in survivor.resp()("INFO", "sentinel"))
 
 
-def test_clients_that_seek_a_replica_get_a_node(cluster):
+@pytest.mark.needs("php")
+def test_clients_that_seek_a_replica_get_a_node_and_change_no_role(cluster):
     master = named(cluster)
-    other = next(node for node in cluster if node is not master)
     master.resp().must("SET", "k", "v")
-    for node in master, other:
+    for node in cluster:
         same(run("php", *READERS["php"], node.port).stdout, "v")
-        assert "role:master" in node.resp()("INFO")
+        same(redis.Sentinel([(HOST, node.port)]).slave_for("syncline").get("k"), b"v")
         [replica] = map(fields, node.resp()("SENTINEL", "REPLICAS", "syncline"))
         same((replica["flags"], int(replica["port"])), ("slave", node.port))
-    # This is the check of ioredis.
-    eventually("a new connection is told no role",
-               lambda: master.resp()("sentinel", "slaves", "syncline") and "role:" not in master.resp()("info"))
-    for node in other, master:
-        same(run("ruby", *READERS["ruby"], node.port).stdout, "v")
-    same(master.resp()("ROLE")[0], "master")
-    master.resp().must("SENTINEL", "REPLICAS", "syncline")
-    master.resp().must("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "syncline")
-    same(master.resp()("ROLE")[0], "master")
-    assert "role:master" in other.resp()("INFO", "replication")
+        assert node.resp()("ROLE")[0] == "master" and "role:master" in node.resp()("INFO")
+
+
+@pytest.mark.needs("ruby")
+def test_a_node_is_a_replica_at_its_port_for_that_with_the_same_protection():
+    with Cluster(3, flags=FLAGS) as cluster:
+        ports = {node: free_port() for node in cluster}
+        for node in cluster:
+            node.flags += ["--replica-port", ports[node]]
+        protect(cluster)
+        cluster.start()
+        settled(cluster)
+        master = named(cluster)
+        master.resp().must("SET", "k", "v")
+        for node, port in ports.items():
+            same(run("ruby", *READERS["ruby"], node.port, cluster.ca, cluster.token).stdout, "v")
+            same(node.resp()("ROLE")[0], "master")
+            access = {"host": HOST, "port": port, "ssl": True, "ssl_ca_certs": cluster.ca, "protocol": 2}
+            replica = redis.Redis(**access, password=cluster.token)
+            # This is the check of ioredis.
+            same([replica.info()[name] for name in ("role", "master_port")], ["slave", master.port])
+            assert replica.info("sentinel") == {} and replica.set("written", 1)
+            with pytest.raises(redis.AuthenticationError):
+                redis.Redis(**access, retry=None).get("k")
 
 
 def test_clients_are_sent_to_the_advertised_addresses():
     with Cluster(3, flags=FLAGS) as cluster:
         for number, node in enumerate(cluster):
-            node.flags += ["--advertise-client", f"edge.test:{30700 + number}"]
+            node.flags += ["--advertise-client", f"edge.test:{30700 + number}", "--replica-port", free_port()]
+        cluster[0].flags += ["--advertise-replica", "edge.test:30800"]
         cluster.start()
         settled(cluster)
         ask = cluster[0].resp().must
         same(eventually("a node is named", lambda: cluster[0].resp()("SENTINEL", "MASTER", "syncline"))[3], "edge.test")
         others = {(each["ip"], each["port"]) for each in map(fields, ask("SENTINEL", "SENTINELS", "syncline"))}
         same(others, {("edge.test", "30701"), ("edge.test", "30702")})
+        same(fields(ask("SENTINEL", "REPLICAS", "syncline")[0])["name"], "edge.test:30800")
         ask("SET", "k", "v")
 
 

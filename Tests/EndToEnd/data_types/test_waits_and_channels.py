@@ -88,7 +88,6 @@ def test_a_wait_and_a_subscription_outlast_the_death_of_the_key_s_leader():
 def test_messages_reach_all_nodes_in_their_order(cluster):
     listeners = [subscriber(node, "SUBSCRIBE", "order:1") for node in cluster]
     pattern, client = subscriber(cluster[2], "PSUBSCRIBE", "order:*"), cluster[1].resp()
-    # A node that is slow to answer is left out of a count.
     eventually("all are counted", lambda: ask(client, "PUBSUB NUMSUB order:1|PUBSUB CHANNELS or*|PUBSUB NUMPAT")
                == [["order:1", 5], ["order:1"], 1])
     pipeline(client, [("PUBLISH", f"order:{number % 2}", number) for number in range(400)])
@@ -96,6 +95,9 @@ def test_messages_reach_all_nodes_in_their_order(cluster):
     for listener in listeners:
         same([int(listener.reply()[2]) for _ in range(200)], list(range(1, 400, 2)))
     eventually("all are counted", lambda: client("PUBLISH", "order:1", 0) == 6)
+    script = "EVAL", "redis.call('PUBLISH', 'other', 0)", 0
+    eventually("a transaction counts all too", lambda: transaction(
+        client, ["PUBLISH", "order:1", 0], script, ["PUBLISH", "order:2", 0]) == [6, None, 1])
 
 
 def test_a_transaction_publishes_once_and_only_if_it_commits(cluster):

@@ -182,3 +182,18 @@ def test_each_node_advertises_the_address_of_its_own_service(usual, closed):
     assert ("Service", "syncline-0-external") not in usual
     too_few = helm("template", "syncline", values={"external": {"addresses": ["a:1"]}}, status=1)
     assert "an address for each of the 3 nodes" in too_few.stderr
+
+
+def test_the_port_of_replicas_is_opened_all_the_way():
+    values = {"replicaPort": True, "external": {"addresses": ["a:1", "b:1", "c:1"], "replicaPorts": [2, 3, 4]}}
+    documents = yaml.safe_load_all(helm("template", "syncline", values=values).stdout)
+    made = {(each["kind"], each["metadata"]["name"]): each for each in documents if each}
+    node = made["StatefulSet", "syncline"]["spec"]["template"]["spec"]["containers"][0]
+    assert {"name": "SYNCLINE_REPLICA_PORT", "value": "7703"} in node["env"]
+    assert {"name": "replica", "containerPort": 7703} in node["ports"]
+    assert {"port": 7703} in made["NetworkPolicy", "syncline"]["spec"]["ingress"][1]["ports"]
+    same(made["Service", "syncline-1-external"]["spec"]["ports"][1],
+         {"name": "replica", "port": 3, "targetPort": "replica"})
+    same(json.loads(made["ConfigMap", "syncline-nodes"]["data"]["syncline-1.json"])["advertise-replica"], "b:3")
+    values["external"]["replicaPorts"] = []
+    assert "a port for each of the 3 nodes" in helm("template", "syncline", values=values, status=1).stderr

@@ -25,14 +25,15 @@ final class CacheWorld {
         _ configuration: RESPServerConfiguration = RESPServerConfiguration(),
         authenticator: Authenticator = Authenticator(),
         scripts: ScriptStore = ScriptStore(),
-        channels: ChannelHub = ChannelHub()
+        channels: ChannelHub = ChannelHub(),
+        administration: FakeAdministration = FakeAdministration()
     ) {
         cache = CacheModelPort { Self.now }
         port = FakePort(eventLoop: loop)
         services = RESPServices(
             configuration: configuration,
             identity: ServerIdentity(nodeName: "node-0", version: "0.1.0"),
-            administration: NodeRequests(FakeAdministration()),
+            administration: NodeRequests(administration),
             observer: observer,
             logger: Logger(label: "test"),
             authenticator: authenticator,

@@ -81,6 +81,7 @@ struct FakeAdministration: NodeAdministration {
     var checks: [ReadinessCheck] = []
     var cluster = FakeCluster()
     var stall = Interval.zero
+    var silentNodes: [String] = []
     var clusterID: String { "c1" }
     var map: ClusterMap { cluster.map }
 
@@ -95,6 +96,13 @@ struct FakeAdministration: NodeAdministration {
     func findLocks(_ search: LockSearch) -> FoundLocks { .vacant }
     func largestKeys() -> (found: LargestKeys, silentNodes: [String]) { (.vacant, []) }
     func askPeers(_ question: [UInt8], completion: @escaping @Sendable ([PeerAnswer]) -> Void) { completion([]) }
+    func awaitPeers(
+        _ question: [UInt8],
+        among names: Set<String>?,
+        completion: @escaping @Sendable ([PeerAnswer]) -> Void
+    ) {
+        completion(silentNodes.filter { names?.contains($0) != false }.map { PeerAnswer(node: $0, payload: []) })
+    }
     func drain(_ node: String, _ isDrained: Bool) -> [ShardID] { [] }
     func assignLeader(of shard: ShardID, to target: String) {}
 

@@ -39,6 +39,20 @@
 {{- end }}
 {{- end }}
 
+{{/* Maps each node to the address of its replica port outside of Kubernetes, if it has one. */}}
+{{- define "syncline.externalReplicas" -}}
+{{- if and .Values.replicaPort (.Values.external).addresses }}
+{{- $ports := .Values.external.replicaPorts | default list }}
+{{- if lt (len $ports) (int .Values.nodes) }}
+{{- fail (printf "external.replicaPorts needs a port for each of the %d nodes." (int .Values.nodes)) }}
+{{- end }}
+{{- range until (int .Values.nodes) }}
+{{- $host := regexReplaceAll ":[0-9]+$" (index $.Values.external.addresses .) "" }}
+{{ include "syncline.name" $ }}-{{ . }}: {{ printf "%s:%d" $host (int (index $ports .)) | quote }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* Maps the files of the installed nodes to their text. Earlier charts gave the ConfigMap the plain name. */}}
 {{- define "syncline.installedFiles" -}}
 {{- $name := include "syncline.name" . }}

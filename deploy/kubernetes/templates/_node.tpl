@@ -74,6 +74,9 @@ spec:
         - { name: client, containerPort: 7700 }
         - { name: api, containerPort: 7701 }
         - { name: peer, containerPort: 7702 }
+        {{- if .Values.replicaPort }}
+        - { name: replica, containerPort: 7703 }
+        {{- end }}
       resources: {{- toYaml .Values.resources | nindent 8 }}
       volumeMounts:
         - { name: data, mountPath: /var/lib/syncline }

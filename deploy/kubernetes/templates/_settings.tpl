@@ -35,7 +35,10 @@ would hand a wrong setting to every container that restarts.
 {{- $reserved := list "config" "node-id" "client-port" "http-port" "peer-port" "accept-data-loss" }}
 {{- $reserved = concat $reserved (list "peers" "seeds" "bootstrap-expect" "advertise" "rejoin" "data-pool") }}
 {{- $reserved = concat $reserved (keys $settings) (list "admin-token" "cache-keys" "sqs-key" "redis-password") }}
-{{- $reserved = append $reserved "advertise-client" }}
+{{- $reserved = concat $reserved (list "advertise-client" "replica-port" "advertise-replica") }}
+{{- if .Values.replicaPort }}
+{{- $_ := set $settings "replica-port" 7703 }}
+{{- end }}
 {{- if .Values.zoneLabel }}
 {{- $reserved = append $reserved "zone" }}
 - { name: SYNCLINE_ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['{{ .Values.zoneLabel }}']" } } }

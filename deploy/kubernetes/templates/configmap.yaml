@@ -2,6 +2,7 @@
 {{- $nodes := include "syncline.nodes" (list . .Values.nodes) | fromYaml }}
 {{- $listed := include "syncline.nodes" (list . (include "syncline.listedNodes" .)) | fromYaml }}
 {{- $external := include "syncline.externalAddresses" . | fromYaml }}
+{{- $replicas := include "syncline.externalReplicas" . | fromYaml }}
 {{- $peers := list }}
 {{- range $node, $host := $listed }}
 {{- $peers = append $peers (printf "%s=%s:7702" $node $host) }}
@@ -28,6 +29,10 @@ data:
   {{- end }}
   {{- with get $external $node }}
   {{- $_ := set $settings "advertise-client" . }}
+  {{- end }}
+  {{- with get $replicas $node }}
+  {{- $_ := set $settings "replica-port" 7703 }}
+  {{- $_ := set $settings "advertise-replica" . }}
   {{- end }}
   {{ $node }}.json: |
     {{- toPrettyJson $settings | nindent 4 }}

@@ -14,7 +14,7 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "syncline.selector" . | nindent 14 }}
-    - ports: [{ port: 7700 }, { port: 7701 }]
+    - ports: [{ port: 7700 }, { port: 7701 }{{ if .Values.replicaPort }}, { port: 7703 }{{ end }}]
       from:
         # The release's own pods take backups and run `helm test`.
         - podSelector:

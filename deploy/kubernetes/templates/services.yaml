@@ -27,6 +27,10 @@ spec:
     - { name: client, port: 7700, targetPort: client }
     - { name: api, port: 7701, targetPort: api }
     - { name: peer, port: 7702, targetPort: peer }
+    {{- if .Values.replicaPort }}
+    - { name: replica, port: 7703, targetPort: replica }
+    {{- end }}
+{{- $replicas := include "syncline.externalReplicas" . | fromYaml }}
 {{- range $node, $address := include "syncline.externalAddresses" . | fromYaml }}
 {{- $port := splitList ":" $address | last | int }}
 ---
@@ -47,4 +51,12 @@ spec:
       {{- if eq $.Values.external.type "NodePort" }}
       nodePort: {{ $port }}
       {{- end }}
+    {{- with get $replicas $node }}
+    - name: replica
+      port: {{ splitList ":" . | last }}
+      targetPort: replica
+      {{- if eq $.Values.external.type "NodePort" }}
+      nodePort: {{ splitList ":" . | last }}
+      {{- end }}
+    {{- end }}
 {{- end }}

@@ -21,6 +21,8 @@ package struct FailoverWatch: Sendable {
     private var cutOffUntil = Instant.zero
     private var lacksMajoritySince: Instant?
     private var unlinkedUntil = Instant.zero
+    private var hasNewLink = false
+    private var linksInDoubtUntil = Instant.zero
     private var answeredVersion: UInt64 = 0
     private var last: (version: UInt64, isCandidate: Bool, at: Instant)?
     private var isAsking = false
@@ -68,6 +70,16 @@ package struct FailoverWatch: Sendable {
         lacksMajoritySince = reachesMajority ? nil : lacksMajoritySince ?? now
         if let since = lacksMajoritySince, now.since(since) * 4 >= patience { unlinkedUntil = now + patience }
         isLinked = now >= unlinkedUntil
+    }
+
+    package mutating func noteNewLink() { hasNewLink = true }
+
+    /// Whether other nodes may have counted subscribers without this one, as they do if it has neither a lease nor a
+    /// link to them. It may learn of either only when the other is over, and a slow cluster alone costs no subscriber.
+    package mutating func mayBeLeftOut(hasLease: Bool, hasAllLinks: Bool, now: Instant) -> Bool {
+        let hasLackedLink = exchange(&hasNewLink, with: false) || !hasAllLinks
+        if hasLackedLink { linksInDoubtUntil = now + patience }
+        return hasLease ? hasLackedLink && now < cutOffUntil : !hasAllLinks || hasHadLease && now < linksInDoubtUntil
     }
 
     package mutating func answered(_ response: Response) {

@@ -157,7 +157,7 @@ extension RESPConnectionHandler {
         writer.pair("proto", UInt64(version.rawValue))
         writer.pair("id", entry?.id ?? 0)
         writer.pair("mode", "standalone")
-        writer.pair("role", "master")
+        writer.pair("role", isAtReplicaPort ? "replica" : "master")
         writer.bulk("modules")
         writer.array(0)
         for (name, line) in refusals {
@@ -224,16 +224,14 @@ extension RESPConnectionHandler {
         tally.flush(into: services.figures)
         let wanted = (1..<command.count).map { command.text($0).lowercased() }
         // Only the word itself asks for this section, since the node is no Sentinel to other tools.
-        if wanted == ["sentinel"] {
-            return context?.eventLoop.makeSucceededFuture(sentinelView?.info(isStranded: failover.isStranded) ?? "")
-        }
+        if wanted == ["sentinel"] { return context?.eventLoop.makeSucceededFuture(sentinelInfo) }
         let sections = ServerInfo.sections(wanted, for: caller.login)
         let facts = ServerInfo.Facts(
             services: services,
             protocolPort: context?.channel.localAddress?.port ?? services.configuration.port,
             cache: cache?.statistics,
             now: context?.eventLoop.now ?? .now(),
-            tellsRole: !wanted.isEmpty || !mayExpectReplica
+            master: followedMaster
         )
         guard let context, let status = status({ $0 }) else { return nil }
         let promise = context.eventLoop.makePromise(of: String.self)
@@ -244,8 +242,10 @@ extension RESPConnectionHandler {
                 guard ServerInfo.hasKeyspace(sections) else {
                     return promise.succeed(ServerInfo.info(sections, facts, status, keys: []))
                 }
-                self.countKeys(status, isAsked: sections.contains("keyspace")) {
-                    promise.succeed(ServerInfo.info(sections, facts, status, keys: $0))
+                let isAsked = sections.contains("keyspace")
+                self.countKeys(status, isAsked: isAsked) { keys, problem in
+                    if isAsked, let problem { return promise.fail(problem) }
+                    promise.succeed(ServerInfo.info(sections, facts, status, keys: keys))
                 }
             }
         }
@@ -255,25 +255,36 @@ extension RESPConnectionHandler {
     /// Many clients ask for `INFO` before anything else: it does not wait for nodes that are away.
     private static let longestCount = TimeAmount.milliseconds(200)
 
-    /// Counts each database. It answers nothing where Redis has the keys, and zero if a shard that has no replica on
-    /// this node does not answer.
-    /// - Parameter isAsked: Whether other nodes are also asked for the databases of which this one has no key.
-    private func countKeys(_ status: NodeStatus, isAsked: Bool, _ completion: @escaping ([KeyFigures]) -> Void) {
+    /// Counts each database, with nil for one that it could not count. It answers nothing where Redis has the keys.
+    /// - Parameter isAsked: Whether the client wants just this, so that all databases are worth waiting for.
+    private func countKeys(
+        _ status: NodeStatus,
+        isAsked: Bool,
+        _ completion: @escaping ([KeyFigures?], Problem?) -> Void
+    ) {
         let known = status.shards.compactMap(\.keys)
-        guard let cache, known.count == status.shards.count else { return completion([]) }
+        guard let cache, known.count == status.shards.count else { return completion([], nil) }
         let own = CacheDatabase.all.map { database in known.reduce(into: KeyFigures()) { $0.add($1[database.number]) } }
         let isWhole = known.count >= caller.shardCount
-        guard !isWhole || status.shards.contains(where: \.areKeysChanging) else { return completion(own) }
+        guard !isWhole || status.shards.contains(where: \.areKeysChanging) else { return completion(own, nil) }
         let wanted = CacheDatabase.all.filter { isAsked || $0 == .zero || $0 == database || own[$0.number].count > 0 }
-        var (counts, open) = (own.map { isWhole ? $0 : KeyFigures() }, wanted.count)
-        context?.eventLoop.assumeIsolated().scheduleTask(in: Self.longestCount) {
-            if exchange(&open, with: 0) > 0 { completion(counts) }
+        var (counts, open) = (own.map { isWhole ? $0 : nil }, wanted.count)
+        var lack: Problem?
+        if isWhole || !isAsked {
+            context?.eventLoop.assumeIsolated().scheduleTask(in: Self.longestCount) {
+                if exchange(&open, with: 0) > 0 { completion(counts, nil) }
+            }
         }
         for database in wanted {
             cache.perform(.count(database), as: "INFO") { result in
-                if case .figures(let figures) = result { counts[database.number] = figures }
+                switch result {
+                case .figures(let figures): counts[database.number] = figures
+                case .failed(Problem(CacheFailure.noDatabases)): counts[database.number] = KeyFigures()
+                case .failed(let problem) where !isWhole: lack = problem
+                default: break
+                }
                 open -= 1
-                if open == 0 { completion(counts) }
+                if open == 0 { completion(counts, lack) }
             }
         }
     }

@@ -37,6 +37,8 @@ final class CommandMonitor {
     static let tokenBytes = 4_096
 
     var positions: [String: UInt64] = [:]
+    /// The nodes of whose silence it has been told.
+    var silentNodes: [String] = []
 }
 
 extension RESPConnectionHandler {
@@ -92,6 +94,11 @@ extension RESPConnectionHandler {
         return "\(now.seconds).\(fraction) [\(database.number) \(sender)] " + words.joined(separator: " ")
     }
 
+    /// redis-py fails on a sender without a port.
+    private static func note(_ text: String, from node: String) -> String {
+        line(["\"(\(text))\""], in: .zero, from: "\(node):0")
+    }
+
     // MARK: Looking
 
     /// Answers once all nodes keep their commands.
@@ -108,11 +115,19 @@ extension RESPConnectionHandler {
     private func poll(for asking: CommandMonitor, on loop: any EventLoop) -> EventLoopFuture<Void> {
         activity.commands(from: asking.positions, on: loop).assumeIsolated().map { [self] pages in
             guard monitor === asking, takesPushes else { return }
+            // The answer to MONITOR comes first.
+            if !asking.positions.isEmpty {
+                let known = exchange(&asking.silentNodes, with: pages.silentNodes)
+                for node in pages.silentNodes where !known.contains(node) {
+                    push(Self.note("this node does not answer, so its commands are missing", from: node))
+                }
+            }
             var lines: [String] = []
-            for page in pages {
+            for page in pages.items {
                 asking.positions[page.node] = page.item.next
-                let note = "\"(\(page.item.missed) commands were left out)\""
-                if page.item.missed > 0 { push(Self.line([note], in: .zero, from: page.node)) }
+                if page.item.missed > 0 {
+                    push(Self.note("\(page.item.missed) commands were left out", from: page.node))
+                }
                 lines += page.item.lines
             }
             // Each begins with its time.

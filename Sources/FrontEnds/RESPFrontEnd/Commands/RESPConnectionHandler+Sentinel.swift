@@ -13,14 +13,22 @@ extension RESPConnectionHandler {
     var sentinelView: SentinelView? {
         failover.namedAddress.flatMap { HostPort($0) }.map { named in
             let members = services.node(as: caller.accessContext).sentinels()
-            return SentinelView(name: services.configuration.sentinelName, master: named, members: members)
+            return SentinelView(services.configuration, master: named, members: members)
         }
     }
 
-    /// Whether this may be the connection by which a library checks the replica that it was offered.
-    var mayExpectReplica: Bool {
-        !hasUsedKeys && !hasAskedSentinel
-            && entry.map { services.replicaSeekers.hasFollowedOffer($0, at: caller.now) } == true
+    /// The section of `INFO`. Programs such as Ray ask for the master until they reach a server that has none.
+    var sentinelInfo: String {
+        guard !isAtReplicaPort, let view = sentinelView, !view.isMaster else { return "" }
+        return view.info(isStranded: failover.isStranded)
+    }
+
+    /// The master whose replica the node is to this client, or nil if it is a master itself.
+    var followedMaster: HostPort? {
+        guard isAtReplicaPort else { return nil }
+        let configuration = services.configuration
+        return failover.namedAddress.flatMap { HostPort($0) }
+            ?? HostPort(host: configuration.host, port: configuration.port)
     }
 
     /// Whether a client may send the command without a login, because Sentinel's clients need it.
@@ -38,11 +46,13 @@ extension RESPConnectionHandler {
 
     func role() {
         guard !failover.isStranded else { return closeUnanswered() }
-        // Clients of the master check the named node too, so that plays the replica only once for each offer.
-        if mayExpectReplica, let view = sentinelView, let entry,
-            !view.isMaster || services.replicaSeekers.closeOffer(to: entry)
-        {
-            return view.describeReplicaRole(into: &writer)
+        if let master = followedMaster {
+            writer.array(5)
+            writer.bulk("slave")
+            writer.bulk(master.host)
+            writer.integer(master.port)
+            writer.bulk("connected")
+            return writer.integer(0)
         }
         writer.array(3)
         writer.bulk("master")
@@ -53,16 +63,13 @@ extension RESPConnectionHandler {
     func sentinel(_ command: RESPCommand) {
         let word = command.text(1).uppercased()
         guard !failover.isStranded || word == "CKQUORUM", let view = sentinelView else { return closeUnanswered() }
-        hasAskedSentinel = true
         seat.stay()
         guard command.count == 2 || command.text(2) == services.configuration.sentinelName else {
             return word == "GET-MASTER-ADDR-BY-NAME"
                 ? writer.nullArray() : writeError("ERR No such master with that name")
         }
         switch word {
-        case "GET-MASTER-ADDR-BY-NAME":
-            if let entry { services.replicaSeekers.closeOffer(to: entry) }
-            view.describeAddress(into: &writer)
+        case "GET-MASTER-ADDR-BY-NAME": view.describeAddress(into: &writer)
         case "MASTER": view.describeMaster(into: &writer)
         case "MASTERS":
             writer.array(1)
@@ -77,9 +84,8 @@ extension RESPConnectionHandler {
     }
 
     private func offerReplica(_ view: SentinelView, to command: RESPCommand) {
-        // Predis, which spells it so, asks unbidden, and would fail if the named node were offered.
+        // Predis, which spells it so, asks unbidden, and would fail on a replica that calls itself master.
         guard command.text(0) != "SENTINEL" || command.text(1) != "slaves" else { return writer.array(0) }
-        if let entry { services.replicaSeekers.noteOffer(to: entry, at: caller.now) }
         view.describeReplicas(into: &writer)
     }
 

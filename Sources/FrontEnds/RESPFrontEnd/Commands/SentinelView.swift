@@ -10,11 +10,15 @@ struct SentinelView {
     private typealias Node = (member: MemberStatus, address: HostPort)
 
     private let name: String
+    private let replicaPort: Int?
+    private let replicaAddress: HostPort?
     private let master: HostPort
     private let sentinels: [Node]
 
-    init(name: String, master: HostPort, members: [MemberStatus]) {
-        self.name = name
+    init(_ configuration: RESPServerConfiguration, master: HostPort, members: [MemberStatus]) {
+        name = configuration.sentinelName
+        replicaPort = configuration.replicaPort
+        replicaAddress = configuration.replicaAddress
         self.master = master
         sentinels = members.compactMap { member in member.clientAddress.flatMap { HostPort($0) }.map { (member, $0) } }
     }
@@ -22,8 +26,11 @@ struct SentinelView {
     private var own: Node? { sentinels.first { $0.member.isSelf } }
     private var quorum: Int { sentinels.count / 2 + 1 }
 
-    /// A node offers only itself, since it has to know who comes for a replica.
-    private var replica: Node? { own.flatMap { $0.member.served?.contains(.cache) == false ? nil : $0 } }
+    /// A node offers itself. Without a port for that, it suits only the libraries that check no role.
+    private var replica: Node? {
+        guard let (member, address) = own, member.served?.contains(.cache) != false else { return nil }
+        return (member, replicaAddress ?? HostPort(host: address.host, port: replicaPort ?? address.port))
+    }
 
     var isMaster: Bool { own?.address == master }
 
@@ -38,15 +45,6 @@ struct SentinelView {
             "master0:\(state),slaves=\(replica == nil ? 0 : 1),sentinels=\(sentinels.count)",
         ]
         return lines.map { $0 + "\r\n" }.joined()
-    }
-
-    func describeReplicaRole(into writer: inout RESPWriter) {
-        writer.array(5)
-        writer.bulk("slave")
-        writer.bulk(master.host)
-        writer.integer(master.port)
-        writer.bulk("connected")
-        writer.integer(0)
     }
 
     func describeMaster(into writer: inout RESPWriter) {

@@ -3,6 +3,7 @@ import NIOCore
 import Synchronization
 import SynclineAccessCore
 import SynclineCacheCore
+import SynclineFormats
 import SynclineLoopSupport
 import SynclinePorts
 import SynclinePrimitives
@@ -26,8 +27,8 @@ enum ServerInfo {
         /// Nil: the node does not serve the cache.
         var cache: CacheStatistics?
         var now: NIODeadline
-        /// ioredis takes a server without a role for the master or the replica, whichever it seeks.
-        var tellsRole = true
+        /// The master that the node follows, at the port where it calls itself a replica.
+        var master: HostPort?
     }
 
     private static func isAll(_ wanted: [String]) -> Bool {
@@ -41,14 +42,14 @@ enum ServerInfo {
 
     static func hasKeyspace(_ wanted: [String]) -> Bool { isAll(wanted) || wanted.contains("keyspace") }
 
-    /// - Parameter keys: The cluster's keys in each database, as far as known.
+    /// - Parameter keys: The cluster's keys in each database, or nil where they were not counted.
     /// - Parameter status: Nil leaves out what only the loops can tell.
-    static func info(_ wanted: [String], _ facts: Facts, _ status: NodeStatus?, keys: [KeyFigures]) -> String {
+    static func info(_ wanted: [String], _ facts: Facts, _ status: NodeStatus?, keys: [KeyFigures?]) -> String {
         var sections: [(String, [(String, String)])] = [
             ("Server", server(facts, status)), ("Clients", clients(facts)), ("Memory", memory(facts.services)),
             ("Persistence", [("loading", "0"), ("aof_enabled", "1")]),
             ("Stats", status == nil ? [] : stats(facts)),
-            ("Replication", (facts.tellsRole ? [("role", "master")] : []) + (status.map(replicas) ?? [])),
+            ("Replication", replication(facts, status)),
             ("CPU", processor()),
             ("Commandstats", commands(facts.services.figures)),
             ("Cluster", status.map(cluster) ?? [("cluster_enabled", "0")]),
@@ -95,10 +96,13 @@ enum ServerInfo {
     }
 
     /// As in Redis, an empty database has no line.
-    private static func keyspace(_ databases: [KeyFigures]) -> [(String, String)] {
-        databases.enumerated().filter { $1.count > 0 }.map { number, keys in
-            ("db\(number)", "keys=\(keys.count),expires=\(keys.expiring),avg_ttl=\(keys.meanLife)")
+    private static func keyspace(_ databases: [KeyFigures?]) -> [(String, String)] {
+        let lines = databases.enumerated().compactMap { number, keys -> (String, String)? in
+            guard let keys, keys.count > 0 else { return nil }
+            return ("db\(number)", "keys=\(keys.count),expires=\(keys.expiring),avg_ttl=\(keys.meanLife)")
         }
+        let uncounted = databases.indices.filter { databases[$0] == nil }.map { "db\($0)" }
+        return uncounted.isEmpty ? lines : lines + [("syncline_uncounted", uncounted.joined(separator: " "))]
     }
 
     /// Linux tells the peak of the process in KiB.
@@ -181,8 +185,16 @@ enum ServerInfo {
         ]
     }
 
-    private static func replicas(_ status: NodeStatus) -> [(String, String)] {
-        [("connected_slaves", String(status.members.count { !$0.isSelf && $0.isConnected }))]
+    private static func replication(_ facts: Facts, _ status: NodeStatus?) -> [(String, String)] {
+        guard let master = facts.master else {
+            let linked = status.map { status in status.members.count { !$0.isSelf && $0.isConnected } }
+            return [("role", "master")] + (linked.map { [("connected_slaves", String($0))] } ?? [])
+        }
+        return [
+            ("role", "slave"), ("master_host", master.host), ("master_port", String(master.port)),
+            ("master_link_status", facts.services.configuration.failover.isStranded ? "down" : "up"),
+            ("slave_read_only", "0"), ("connected_slaves", "0"),
+        ]
     }
 
     private static func cluster(_ status: NodeStatus) -> [(String, String)] {

@@ -31,6 +31,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     let caller: Caller
     let cache: CacheCaller?
     let servesAll: Bool
+    /// Whether the client has come by the port at which the node calls itself a replica.
+    let isAtReplicaPort: Bool
     let slowThreshold: TimeAmount
     let failover: FailoverBoard
     let hotKeys: HotKeySampler
@@ -87,7 +89,6 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var pops = UndeliveredPops()
     /// Whether it has sent a data command of Redis, and whether one that Syncline's own clients lack.
     var hasUsedKeys = false
-    var hasAskedSentinel = false
     var hasUsedRedisFeatures = false
 
     // MARK: Pushes
@@ -107,7 +108,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         didSet { entry?.description.withLock { [isMonitor = monitor != nil] in $0.isMonitor = isMonitor } }
     }
 
-    init(_ services: RESPServices, _ caller: Caller) {
+    init(_ services: RESPServices, _ caller: Caller, isAtReplicaPort: Bool = false) {
+        self.isAtReplicaPort = isAtReplicaPort
         self.services = services
         self.caller = caller
         failover = services.configuration.failover

@@ -115,7 +115,6 @@ extension RESPConnectionHandler {
             case .mistake(let line): capture(&execution.output) { writeError(line) }
             case .committed(let shape):
                 let result = execution.results.popFirst() ?? .failed(.unanswered)
-                if case .announced(let name) = result { slice.count(bytes: services.channels.steps(toMatch: name)) }
                 write(result, shape, to: &execution.output)
             case _ where execution.output.count > Execution.maxBytes:
                 let text = "the answers have more than \(Execution.maxBytes) bytes; this command was not carried out"

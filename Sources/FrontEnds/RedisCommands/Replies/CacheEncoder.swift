@@ -46,7 +46,8 @@ package struct CacheEncoder: Sendable {
             } else {
                 form.write(answers, keys: keys.map(\.name), into: &writer)
             }
-        case .announced(let topic): writer.integer(channels?.receivers(of: topic) ?? 0)
+        // Only without a hub does a message stay uncounted.
+        case .announced: writer.integer(0)
         case .read(let value) where shape == .estimate: return write(.reads([value]), shape, into: &writer)
         case .reads(let values) where shape == .estimate:
             do { writer.integer(try HyperLogLog.estimate(ofUnion: values)) } catch { return Problem(error).line }

@@ -72,7 +72,7 @@ extension Command {
         Command(
             "ROLE",
             flags: [.noScript, .loading, .fast],
-            does: "Returns master, unless the client came for a replica."
+            does: "Returns master, or slave on the port that the setting replica-port opens."
         ),
         Command(
             "LATENCY LATEST|HISTOGRAM",

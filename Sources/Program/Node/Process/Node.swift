@@ -124,6 +124,8 @@ struct Node: Sendable {
         configuration.pipelineDepth = settings.pipelineDepth
         configuration.failover = context.failover
         configuration.sentinelName = settings.sentinelName
+        configuration.replicaPort = settings.replicaPort
+        configuration.replicaAddress = settings.advertiseReplica
         configuration.isSentinelOpen = settings.isSentinelOpen
         configuration.isPipelineStrict = settings.isPipelineStrict
         configuration.store = (settings.cacheStoreBytes, settings.cacheStorePolicies.standard)
@@ -229,6 +231,11 @@ struct Node: Sendable {
         try await context.loops[0].loop.submit { authenticator.follow(context.loops[0]) }.get()
         try await NodeStartError.naming("client-port", settings.host, settings.clientPort) {
             try await resp.start(tls: tls)
+        }
+        if let port = settings.replicaPort {
+            try await NodeStartError.naming("replica-port", settings.host, port) {
+                try await resp.startReplica(on: port, tls: tls)
+            }
         }
         announce()
     }

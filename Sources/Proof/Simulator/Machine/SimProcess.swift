@@ -114,6 +114,7 @@ final class SimProcess: @unchecked Sendable {
         scripts = ScriptStore(peers: ServiceRelay.scripts(of: context))
         context.onScripts = { [scripts] in scripts.receive($0, from: $1) }
         context.onChannels = { hub.receive($0, from: $1) }
+        context.onLeftOut = { hub.closeSubscribers() }
         hub.open(on: loops[0], within: .seconds(5)) { [weak context] in context?.isLinkedToRunningNodes == true }
     }
 

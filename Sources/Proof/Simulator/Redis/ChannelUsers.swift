@@ -2,10 +2,11 @@
 import SynclineEngine
 import SynclinePrimitives
 import SynclineRedisCommands
+import SynclineScriptCore
 import SynclineServices
 
 /// A publisher that moves between the nodes, and a subscriber at each. A subscriber misses a message only if it is told
-/// of a loss, or if its own or the sender's node dies.
+/// of a loss, or if its own or the sender's node dies. The same goes for one that a count leaves out.
 final class ChannelUsers {
     private final class Listener {
         let process: SimProcess
@@ -32,6 +33,8 @@ final class ChannelUsers {
     private unowned let users: RedisUsers
     private var listeners: [Listener] = []
     private var messages: [Message] = []
+    /// The counts that were lower than the number of these subscribers.
+    private var shortCounts: [(count: Int, listeners: [Listener])] = []
     /// The processes that may have given up waiting for another node, and may then answer before it has a message.
     private var impatient: [SimProcess] = []
 
@@ -47,6 +50,7 @@ final class ChannelUsers {
             guard world.phase == .chaos else { return }
             subscribe(at: call.process)
             let number = messages.count
+            if number.isMultiple(of: 2) { countSubscribers(at: call.process) }
             let origin: CommandOrigin = [.connection, .multi, .script][Int(users.random.below(3))]
             let words = [["PUBLISH", Self.channel, "\(number)"], ["INCR", "published"]]
             let count = origin == .connection || users.random.chance(1, in: 2) ? 1 : 2
@@ -62,6 +66,25 @@ final class ChannelUsers {
                 messages[number].outcome = batch.fails ? .notDone : CallOutcome(of: call.results[0])
                 for listener in listeners where listener.received[number] != nil { requireSent(number) }
                 publish()
+            }
+        }
+    }
+
+    private func countSubscribers(at process: SimProcess) {
+        guard let hub = process.channels, hub.opening == nil, hasStreams else { return }
+        process.accept(client: 0, timeout: .milliseconds(5_000)) { [unowned self] connection in
+            let (present, began) = (listeners.filter { $0.first != .max }, world.now)
+            let question = ChannelQuestion.subscribers([Self.topic.name])
+            hub.ask(question, for: connection.caller.login, on: connection.port.loop) { [weak self] result in
+                guard let self else { return }
+                guard case .scripted(.array(let pair)) = result, case .integer(let count) = pair.last else {
+                    return world.violations.expect(
+                        !users.isCalm(since: began),
+                        .channels,
+                        "a count fails without any fault"
+                    )
+                }
+                if count < present.count { shortCounts.append((Int(count), present)) }
             }
         }
     }
@@ -143,6 +166,10 @@ final class ChannelUsers {
     }
 
     var whatIsMissing: String? {
+        for (count, present) in shortCounts {
+            let open = present.count { one in one.process.isAlive && listeners.contains { $0 === one } }
+            if open > count { return "\(open) subscribers are still connected, of which only \(count) were counted" }
+        }
         for listener in listeners where listener.process.isAlive && hasStreams {
             if let number = missed(by: listener, before: messages.count).first(where: { messages[$0].sender.isAlive }) {
                 return

@@ -276,8 +276,6 @@ extension LoopCache: CachePort {
 }
 
 extension CacheFailure {
-    static let noDatabases = needsUpgrade(for: "databases other than 0")
-
     init(_ failure: CacheCallFailure) {
         switch failure {
         case .busy(let reason): self = .busy(reason: reason)

@@ -28,6 +28,15 @@ package struct ServiceRelay: RelayPeers {
         }
     }
 
+    var awaited: [NodeID] {
+        let level = ClusterMap.level(ofPeerVersion: feature.version)
+        return context.awaitedPeers.filter { context.addresses.find($0)?.level ?? level >= level }
+    }
+
+    var timeout: Interval { context.requestTimeout }
+
+    func name(of node: NodeID) -> String { context.map.name(of: node) ?? "\(node)" }
+
     func send(_ message: [UInt8], to node: NodeID) {
         context.loops[0].post(
             .perform { loop in
@@ -41,9 +50,19 @@ package struct ServiceRelay: RelayPeers {
 }
 
 extension NodeContext {
-    /// Whether this node has a link to every node that runs, which the cache's leases tell. Ask on the first loop.
-    package var isLinkedToRunningNodes: Bool {
-        let running = loops[0].cache.keeper.flatMap { $0.own(now: clock.now()) == nil ? nil : $0.view.members }
-        return (running?.map(\.node) ?? map.nodes.map(\.id)).allSatisfy { $0 == node || links.isConnected($0) }
+    /// The nodes that may run, which the cache's leases tell.
+    private var runningNodes: [NodeID] { failover.running ?? map.nodes.map(\.id) }
+
+    /// Whether this node has a link to all of those. Ask on the first loop.
+    package var isLinkedToRunningNodes: Bool { runningNodes.allSatisfy { $0 == node || links.isConnected($0) } }
+
+    /// The other nodes that an answer about all nodes has to include. Any other closes its subscribers.
+    var awaitedPeers: [NodeID] {
+        let running = runningNodes
+        return map.nodes.map(\.id).filter {
+            $0 != node && (running.contains($0) || addresses.find($0)?.isConnected == true)
+        }
     }
+
+    var requestTimeout: Interval { configuration.router.requestTimeout }
 }

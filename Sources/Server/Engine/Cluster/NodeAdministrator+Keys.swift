@@ -78,4 +78,20 @@ extension NodeAdministrator {
         }
         EventLoopFuture.whenAllSucceed(answers, on: first).whenSuccess(completion)
     }
+
+    package func awaitPeers(
+        _ question: [UInt8],
+        among names: Set<String>?,
+        completion: @escaping @Sendable ([PeerAnswer]) -> Void
+    ) {
+        let peers = members(of: context.map).filter { !$0.status.isSelf && names?.contains($0.status.name) != false }
+        let answers = peers.map { id, member in
+            context.insist(on: .activity(question), at: id).map {
+                $0.map { PeerAnswer(node: member.name, payload: $0) }
+            }
+        }
+        EventLoopFuture.whenAllSucceed(answers, on: context.loops[0].loop).whenSuccess {
+            completion($0.compactMap(\.self))
+        }
+    }
 }

@@ -78,6 +78,8 @@ package final class NodeContext: @unchecked Sendable {
     package var onScripts: @Sendable ([UInt8], NodeID) -> Void = { _, _ in }
     /// The receiver of the messages about channels, which is given nil for a new link.
     package var onChannels: @Sendable ([UInt8]?, NodeID) -> Void = { _, _ in }
+    /// Is called while other nodes may count subscribers without this one.
+    package var onLeftOut: @Sendable () -> Void = {}
     /// What answers the questions of other nodes about this one's clients.
     package var onActivity: @Sendable ([UInt8]) -> [UInt8] = { _ in [] }
     private var loopOfOrigin: [UInt64: ShardLoop] = [:]

@@ -60,6 +60,7 @@ package struct Engine: Sendable {
         context.cache.journal.forgetWaiters()
         context.onScripts = { _, _ in }
         context.onChannels = { _, _ in }
+        context.onLeftOut = {}
         for loop in context.loops { loop.dismantle() }
         context.adopt([])
     }

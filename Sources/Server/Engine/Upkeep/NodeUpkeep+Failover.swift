@@ -20,14 +20,19 @@ extension NodeUpkeep {
         guard let keeper = loop.cache.keeper else { return }
         let isLeaving = context.isDrained.load(ordering: .relaxed) || context.vitals.reluctance == .unable
         if context.failover.takeRequest() { failover.deposeNamed(now: now) }
+        let own = keeper.own(now: now)
         let query = failover.tick(
             view: keeper.view,
-            own: keeper.own(now: now),
+            own: own,
             isCandidate: !isLeaving && servesCache(context.node),
             now: now
         )
         let voters = loop.map.shards.first?.holders ?? []
         failover.note(reachesMajority: links.reachesMajority(of: voters, own: context.node, now: now), now: now)
+        context.failover.note(running: own == nil ? nil : keeper.view.members.map(\.node))
+        if failover.mayBeLeftOut(hasLease: own != nil, hasAllLinks: context.isLinkedToRunningNodes, now: now) {
+            context.onLeftOut()
+        }
         context.failover.note(isLinked: failover.isLinked)
         context.failover.note(isCutOff: failover.isCutOff)
         context.failover.note(isStranded: failover.isStranded)

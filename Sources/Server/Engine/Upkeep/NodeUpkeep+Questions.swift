@@ -31,19 +31,49 @@ extension ShardLoop {
 
 extension NodeContext {
     /// Any thread may call it. The answer is empty if the peer is gone, too old or too slow.
-    func ask(_ node: NodeID, _ question: PeerQuestion, completion: @escaping @Sendable ([UInt8]) -> Void) {
-        loops[0].post(.perform { $0.upkeep?.send(question, to: node, completion: completion) })
+    func ask(
+        _ node: NodeID,
+        _ question: PeerQuestion,
+        within timeout: Interval? = nil,
+        completion: @escaping @Sendable ([UInt8]) -> Void
+    ) {
+        let timeout = timeout ?? question.timeout
+        loops[0].post(.perform { $0.upkeep?.send(question, to: node, within: timeout, completion: completion) })
+    }
+
+    /// Asks on each new link to the node, for as long as a request may take. The answer is empty if none has come by
+    /// then, and nil as soon as the node has neither a lease nor a link.
+    func insist(on question: PeerQuestion, at node: NodeID) -> EventLoopFuture<[UInt8]?> {
+        let first = loops[0].loop
+        let answer = first.makePromise(of: [UInt8]?.self)
+        let deadline = first.now + .nanoseconds(Int64(requestTimeout.nanoseconds))
+        @Sendable func look(wasLinked: Bool) {
+            guard awaitedPeers.contains(node) else { return answer.succeed(nil) }
+            guard first.now < deadline else { return answer.succeed([]) }
+            let isLinked = addresses.find(node)?.isConnected == true
+            if isLinked, !wasLinked { ask(node, question, within: requestTimeout) { answer.succeed($0) } }
+            let timer = first.scheduleTask(in: .milliseconds(50)) { look(wasLinked: isLinked) }
+            // A loop that ends fails its timers, and a promise must not be left open.
+            timer.futureResult.cascadeFailure(to: answer)
+            answer.futureResult.whenComplete { _ in timer.cancel() }
+        }
+        look(wasLinked: false)
+        return answer.futureResult
     }
 }
 
 extension NodeUpkeep {
-    fileprivate func send(_ question: PeerQuestion, to node: NodeID, completion: @escaping @Sendable ([UInt8]) -> Void)
-    {
+    fileprivate func send(
+        _ question: PeerQuestion,
+        to node: NodeID,
+        within timeout: Interval,
+        completion: @escaping @Sendable ([UInt8]) -> Void
+    ) {
         guard loop.peerVersions.supports(question.requiredFeature, at: node) else { return completion([]) }
         questions.ticket += 1
         let ticket = questions.ticket
         questions.waiting[ticket] = completion
-        loop.eventLoop.scheduleTask(in: .nanoseconds(Int64(question.timeout.nanoseconds))) {}
+        loop.eventLoop.scheduleTask(in: .nanoseconds(Int64(timeout.nanoseconds))) {}
             .futureResult.whenComplete { [loop] _ in loop.upkeep?.questions.finish(ticket, with: []) }
         loop.enqueue(.question(ticket: ticket, question.payload), to: node)
         loop.scheduleTurn()

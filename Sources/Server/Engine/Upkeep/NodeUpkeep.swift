@@ -43,6 +43,7 @@ package final class NodeUpkeep {
     func peerConnected(_ node: NodeID, version: UInt16) {
         health.connected(node, version: version)
         links.connected(node, version: version)
+        failover.noteNewLink()
         loop.tellSeals(to: node)
     }
 

@@ -22,21 +22,25 @@ package struct ActivityCaller: Sendable {
 
     private var login: Login { accessContext.login }
 
+    /// Whom a question waits for.
+    private enum Audience {
+        /// Those that answer soon, for a view that names the others.
+        case prompt
+        /// All that run, or these among them.
+        case running(Set<String>?)
+    }
+
     private func ask(
         _ question: ActivityQuestion,
+        of audience: Audience = .prompt,
         at now: NIODeadline,
         completion: @escaping @Sendable (Reports) -> Void
     ) {
         let own = AtNode(node: activity.node, item: activity.answer(question, at: now))
-        let named: [UInt64]? =
-            switch question {
-            case .clients(let filter): filter.ids
-            case .end(let ids, _): ids
-            default: nil
-            }
+        let named = if case .clients(let filter) = question { filter.ids?.count } else { Int?.none }
         // No other node has a client with one of these ids.
-        guard named?.count != own.item.count else { return completion(Reports(items: [own])) }
-        administration.askPeers(question.payload) { answers in
+        guard named != own.item.count else { return completion(Reports(items: [own])) }
+        let gather: @Sendable ([PeerAnswer]) -> Void = { answers in
             var reports = Reports(items: [own])
             for answer in answers {
                 if let report = ActivityReport(payload: answer.payload) {
@@ -45,13 +49,20 @@ package struct ActivityCaller: Sendable {
                     reports.silentNodes.append(answer.node)
                 }
             }
+            if named == reports.count { reports.silentNodes = [] }
             completion(reports)
+        }
+        switch audience {
+        case .prompt: administration.askPeers(question.payload, completion: gather)
+        case .running(let names): administration.awaitPeers(question.payload, among: names, completion: gather)
         }
     }
 
-    private func ask(_ question: ActivityQuestion, on loop: any EventLoop) -> EventLoopFuture<Reports> {
+    private func ask(_ question: ActivityQuestion, of audience: Audience, on loop: any EventLoop) -> EventLoopFuture<
+        Reports
+    > {
         let promise = loop.makePromise(of: Reports.self)
-        ask(question, at: loop.now) { promise.succeed($0) }
+        ask(question, of: audience, at: loop.now) { promise.succeed($0) }
         return promise.futureResult
     }
 
@@ -71,8 +82,19 @@ package struct ActivityCaller: Sendable {
         return own
     }
 
+    private func findAll(_ filter: ClientFilter, on loop: any EventLoop) -> EventLoopFuture<Reports> {
+        ask(.clients(filter), of: .running(nil), on: loop).flatMapThrowing { reports in
+            guard reports.silentNodes.isEmpty else { throw Problem.incomplete(without: reports.silentNodes) }
+            guard reports.items.allSatisfy({ $0.item.clients.count == $0.item.count }) else {
+                throw Problem(.limit, "a filter may match \(filter.limit) clients of a node, so use a narrower one")
+            }
+            return reports
+        }
+    }
+
+    /// If a node that runs is silent, the future fails with a `Problem`.
     package func clients(_ filter: ClientFilter, on loop: any EventLoop) -> EventLoopFuture<[ClientRecord]> {
-        ask(.clients(visible(filter)), on: loop).map { $0.items.flatMap(\.item.clients) }
+        findAll(visible(filter), on: loop).map { $0.items.flatMap(\.item.clients) }
     }
 
     /// Returns those with the most commands.
@@ -81,12 +103,12 @@ package struct ActivityCaller: Sendable {
         filter.limit = limit
         let reports = await ask(.clients(visible(filter)))
         var list = reports.list(\.clients, limit: limit) { $0.commands > $1.commands }
-        list.total = reports.items.reduce(0) { $0 + $1.item.count }
+        list.total = reports.count
         return list
     }
 
     /// Ends the clients or their waits, and returns how many it has reached. The caller's own connection is only
-    /// counted, because it has to answer first. If a grant is missing, the future fails with a `Problem`.
+    /// counted, because it has to answer first. If a grant or a node is missing, the future fails with a `Problem`.
     package func end(
         _ filter: ClientFilter,
         by ending: ClientEnding,
@@ -94,31 +116,35 @@ package struct ActivityCaller: Sendable {
         from ownID: UInt64,
         on loop: any EventLoop
     ) -> EventLoopFuture<(count: Int, isOwnAmong: Bool)> {
-        ask(.clients(filter), on: loop).flatMapThrowing { reports in
+        findAll(filter, on: loop).flatMapThrowing { reports in
             let clients = reports.items.flatMap(\.item.clients)
             if clients.contains(where: { $0.user != login.name }) {
                 try accessContext.require([.node(.admin)], for: name)
                 accessContext.record(name, [.node(.admin)], nil)
             }
-            return clients.map(\.id)
-        }.flatMap { (ids: [UInt64]) in
+            return (clients.map(\.id), Set(reports.items.filter { $0.item.count > 0 }.map(\.node)))
+        }.flatMap { (ids: [UInt64], nodes: Set<String>) in
             let isOwnAmong = ending == .kill && ids.contains(ownID)
             let others = ids.filter { $0 != ownID }
             let parts = stride(from: 0, to: others.count, by: ClientFilter.maxClients).map {
-                ask(.end(Array(others[$0...].prefix(ClientFilter.maxClients)), ending), on: loop)
+                ask(.end(Array(others[$0...].prefix(ClientFilter.maxClients)), ending), of: .running(nodes), on: loop)
             }
-            return EventLoopFuture.whenAllSucceed(parts, on: loop).map { reports in
-                (reports.flatMap(\.items).reduce(isOwnAmong ? 1 : 0) { $0 + $1.item.count }, isOwnAmong)
+            return EventLoopFuture.whenAllSucceed(parts, on: loop).flatMapThrowing { reports in
+                let silent = Set(reports.flatMap(\.silentNodes))
+                guard silent.isEmpty else { throw Problem.unconfirmed(by: silent.sorted()) }
+                return (reports.reduce(isOwnAmong ? 1 : 0) { $0 + $1.count }, isOwnAmong)
             }
         }
     }
 
     /// Returns each node's commands from its position on. The caller must have checked `monitorPermissions`.
     package func commands(from positions: [String: UInt64], on loop: any EventLoop) -> EventLoopFuture<
-        [AtNode<CommandPage>]
+        ClusterList<AtNode<CommandPage>>
     > {
-        ask(.commands(nodes: positions.map(\.key), positions: positions.map(\.value)), on: loop).map { reports in
-            reports.items.map { AtNode(node: $0.node, item: $0.item.commands) }
+        ask(.commands(nodes: positions.map(\.key), positions: positions.map(\.value)), of: .prompt, on: loop).map {
+            reports in
+            let pages = reports.items.map { AtNode(node: $0.node, item: $0.item.commands) }
+            return ClusterList(items: pages, silentNodes: reports.silentNodes)
         }
     }
 
@@ -169,6 +195,8 @@ package struct ActivityCaller: Sendable {
 }
 
 extension ClusterList<AtNode<ActivityReport>> {
+    fileprivate var count: Int { items.reduce(0) { $0 + $1.item.count } }
+
     fileprivate func list<Part>(_ parts: (ActivityReport) -> [Part], limit: Int, by precedes: (Part, Part) -> Bool)
         -> ClusterList<AtNode<Part>>
     {

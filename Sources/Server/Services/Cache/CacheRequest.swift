@@ -175,6 +175,26 @@ package enum CacheResult: Sendable, Equatable {
         }
     }
 
+    /// Replaces the announcements by counts, of which it takes one for each of its `messages`.
+    func counting(receivers: inout ArraySlice<Int>) -> CacheResult {
+        switch self {
+        case .convoyed(let results): return .convoyed(results.map { $0.counting(receivers: &receivers) })
+        case .transacted(var done) where !done.messages.isEmpty:
+            var next = 0
+            for place in done.results.indices {
+                // The messages of scripts lie between those that were announced.
+                guard case .announced(let topic) = done.results[place],
+                    let found = done.messages[next...].firstIndex(where: { $0.topic == topic })
+                else { continue }
+                done.results[place] = .count(UInt64(clamping: receivers[receivers.startIndex + found]))
+                next = found + 1
+            }
+            receivers.removeFirst(done.messages.count)
+            return .transacted(done)
+        default: return self
+        }
+    }
+
     /// The approximate memory that the result takes while it waits for its turn.
     package var weight: Int {
         switch self {

@@ -37,12 +37,24 @@ package final class ChannelHub: Sendable {
         var open: [NodeID]
         var sum: ChannelReport
         let ended: Completion
-        let timer: Scheduled<Void>?
+        var timer: Scheduled<Void>?
+        /// The tickets of the publication's earlier messages.
+        var earlier: [UInt64] = []
+        /// The note of a question whose answer has to be complete.
+        var question: [UInt8]?
+
+        mutating func add(_ report: ChannelReport, from node: NodeID) {
+            // A question that was repeated may be answered twice.
+            guard question == nil || open.contains(node) else { return }
+            sum.add(report)
+            open.removeAll { $0 == node }
+        }
     }
 
     /// What is left to send of a PUBLISH or of a transaction.
     private struct Publication {
         var messages: ArraySlice<ChannelMessage>
+        var tickets: [UInt64] = []
         let ended: Completion
     }
 
@@ -50,6 +62,8 @@ package final class ChannelHub: Sendable {
         var table = SubscriberTable()
         var peers: [NodeID: Peer] = [:]
         var polls: [UInt64: Poll] = [:]
+        /// The receivers so far of the messages that are not the last of their publication.
+        var receivers: [UInt64: Int] = [:]
         var lastTicket: UInt64 = 0
         var published: UInt64 = 0
         var waiting = CircularBuffer<Publication>()
@@ -66,6 +80,7 @@ package final class ChannelHub: Sendable {
     }
 
     static let patience = TimeAmount.milliseconds(250)
+    private static let reviewPause = TimeAmount.milliseconds(100)
     static let drainPatience = TimeAmount.seconds(3)
     /// The messages of one large transaction must not have the others refused.
     private static let maxWaitingBytes = TransactionLimits.bytes + 16 << 20
@@ -126,12 +141,12 @@ package final class ChannelHub: Sendable {
     }
 
     /// Returns how many receivers a message has at this node.
-    package func receivers(of channel: Topic) -> Int {
+    func receivers(of channel: Topic) -> Int {
         state.withLock { $0.table.visitReceivers(of: channel) { _, _ in } }
     }
 
-    /// Returns the most comparisons that it takes to find those receivers.
-    package func steps(toMatch channel: Topic) -> Int { state.withLock { $0.table.steps(toMatch: channel.name) } }
+    /// Programs such as locks rely on being counted for as long as their connections are open.
+    package func closeSubscribers() { state.withLock { $0.table.tellOfLoss() } }
 
     private func deliver(_ message: ChannelMessage, in state: inout State) -> ChannelReport {
         let count = state.table.visitReceivers(of: message.topic) { $0.post((message, $1)) }
@@ -164,7 +179,7 @@ package final class ChannelHub: Sendable {
         send([message], on: loop) { completion(.count(UInt64(clamping: $0.counts[0]))) }
     }
 
-    /// Sends the messages behind all earlier ones, as fast as the other nodes take them. The report is of the last.
+    /// Sends the messages behind all earlier ones, as fast as the other nodes take them. The report counts for each.
     func send(_ messages: [ChannelMessage], on loop: any EventLoop, completion: @escaping (ChannelReport) -> Void) {
         let ended = Completion(completion, eventLoop: loop)
         state.withLock { state in
@@ -174,18 +189,49 @@ package final class ChannelHub: Sendable {
         sendWaiting()
     }
 
-    func ask(
+    /// The answer has all nodes that run, or else is an error.
+    package func ask(
         _ question: ChannelQuestion,
         for login: Login,
         on loop: any EventLoop,
         completion: @escaping (CacheResult) -> Void
     ) {
-        let ended = Completion({ completion(Self.result(of: question, $0, for: login)) }, eventLoop: loop)
-        let finished = state.withLock { state in
-            let awaited = tellAll(peers?.reachable ?? [], in: &state) { .question(ticket: $0, question) }
-            return poll(awaited, adding: state.table.answer(question), for: ended, in: &state)
+        let finish = { [peers] (report: ChannelReport) in
+            let missing = report.missing.compactMap { peers?.name(of: $0) }
+            completion(
+                missing.isEmpty ? Self.result(of: question, report, for: login) : .failed(.incomplete(without: missing))
+            )
+        }
+        let ended = Completion(finish, eventLoop: loop)
+        let finished = state.withLock { state -> UInt64? in
+            let prompt = tellAll(peers?.reachable ?? [], in: &state) { .question(ticket: $0, question) }
+            let own = state.table.answer(question)
+            // PUBLISH never fails or waits long because of its count.
+            if case .receivers = question { return poll(prompt, adding: own, for: ended, in: &state) }
+            guard let peers, case let awaited = peers.awaited, !awaited.isEmpty else {
+                return poll([], adding: own, for: ended, in: &state)
+            }
+            let ticket = state.lastTicket
+            let note = ChannelNote.question(ticket: ticket, question).encoded
+            let timer = review(ticket, until: loop.now + .nanoseconds(Int64(peers.timeout.nanoseconds)), on: loop)
+            state.polls[ticket] = Poll(open: awaited, sum: own, ended: ended, timer: timer, question: note)
+            return nil
         }
         if let finished { end(finished) }
+    }
+
+    /// Goes on waiting for the silent nodes, except for those that have lost their leases and links meanwhile.
+    private func review(_ ticket: UInt64, until deadline: NIODeadline, on loop: any EventLoop) -> Scheduled<Void> {
+        loop.scheduleTask(in: Self.reviewPause) { [self] in
+            let awaited = peers?.awaited ?? []
+            let isOver = state.withLock { state in
+                state.polls[ticket]?.open.removeAll { !awaited.contains($0) }
+                guard state.polls[ticket]?.open.isEmpty == false, loop.now < deadline else { return true }
+                state.polls[ticket]?.timer = review(ticket, until: deadline, on: loop)
+                return false
+            }
+            if isOver { end(ticket) }
+        }
     }
 
     var uses: [ChannelUse] { state.withLock { $0.table.uses } }
@@ -220,9 +266,15 @@ package final class ChannelHub: Sendable {
                 let own = deliver(message, in: &state)
                 let number = state.published
                 let awaited = tellAll(nodes, in: &state) { .message(ticket: $0, number: number, message) }
-                guard state.waiting[offset: 0].messages.isEmpty else { continue }
-                state.waiting.removeFirst()
-                if let ticket = poll(awaited, adding: own, for: ended, in: &state) { finished.append(ticket) }
+                let ticket = state.lastTicket
+                guard state.waiting[offset: 0].messages.isEmpty else {
+                    state.waiting[offset: 0].tickets.append(ticket)
+                    state.receivers[ticket] = own.counts[0]
+                    continue
+                }
+                let earlier = state.waiting.removeFirst().tickets
+                if poll(awaited, adding: own, for: ended, in: &state) != nil { finished.append(ticket) }
+                if !earlier.isEmpty { state.polls[ticket]?.earlier = earlier }
             }
         }
         finished.forEach(end)
@@ -281,9 +333,13 @@ package final class ChannelHub: Sendable {
     }
 
     private func end(_ ticket: UInt64) {
-        let poll = state.withLock { state in
-            let poll = state.polls.removeValue(forKey: ticket)
-            for node in poll?.open ?? [] { state.peers[node]?.isLate = true }
+        let poll = state.withLock { state -> Poll? in
+            guard var poll = state.polls.removeValue(forKey: ticket) else { return nil }
+            for node in poll.open { state.peers[node]?.isLate = true }
+            if poll.question != nil { poll.sum.missing = poll.open }
+            guard !poll.earlier.isEmpty else { return poll }
+            poll.sum.counts = poll.earlier.map { state.receivers.removeValue(forKey: $0) ?? 0 } + poll.sum.counts
+            if state.receivers.isEmpty { state.receivers = [:] }
             return poll
         }
         guard let poll else { return }
@@ -324,6 +380,7 @@ package final class ChannelHub: Sendable {
                 let heard = state.peers[node]?.heard.flatMap { $0.origin == origin ? $0.number : nil } ?? 0
                 if published != heard, state.opening == nil { noteGap(in: state) }
                 state.peers[node, default: Peer()].heard = (origin, published)
+                askAgain(node, in: &state)
             }
         case .message(let ticket, let number, let message):
             state.withLock { state in
@@ -338,10 +395,10 @@ package final class ChannelHub: Sendable {
                 // An earlier report may be lost, as when the link was not yet up in both directions.
                 let left = ticket == peer.lastTicket ? 0 : max(0, peer.backlog - confirmed)
                 state.peers[node]?.backlog = left
+                if !state.receivers.isEmpty { state.receivers[ticket]? &+= report.counts.first ?? 0 }
+                state.polls[ticket]?.add(report, from: node)
                 // It may have been passed over, which it would otherwise learn only from the next message.
                 if left == 0, peer.isLate || peer.flow != .open { greet(node, in: &state) }
-                state.polls[ticket]?.sum.add(report)
-                state.polls[ticket]?.open.removeAll { $0 == node }
                 return state.polls[ticket]?.open.isEmpty == true
             }
             if isComplete { end(ticket) }
@@ -352,6 +409,18 @@ package final class ChannelHub: Sendable {
     private func greet(_ node: NodeID, in state: inout State) {
         state.peers[node] = Peer(heard: state.peers[node]?.heard)
         peers?.send(ChannelNote.greeting(origin: origin, published: state.published).encoded, to: node)
+        askAgain(node, in: &state)
+    }
+
+    /// A greeting follows each time in which a question or its answer may have been lost.
+    private func askAgain(_ node: NodeID, in state: inout State) {
+        let unanswered = state.polls.compactMapValues { $0.open.contains(node) ? $0.question : nil }
+        for (ticket, note) in unanswered.sorted(by: { $0.key < $1.key }) {
+            guard state.peers[node]?.backlog ?? 0 <= ChannelLimits.backlogBytes else { return }
+            state.peers[node]?.backlog += note.count
+            state.peers[node]?.lastTicket = ticket
+            peers?.send(note, to: node)
+        }
     }
 
     /// A closed connection is the only sign of loss that Redis clients know.

@@ -68,6 +68,8 @@ struct ChannelReport {
     var counts: [Int] = []
     /// The names, or nil if they are too many.
     var names: [[UInt8]]? = []
+    /// The nodes that a sum lacks although it had to be complete. They do not travel.
+    var missing: [NodeID] = []
 
     mutating func add(_ other: ChannelReport) {
         for (place, count) in zip(counts.indices, other.counts) { counts[place] &+= count }

@@ -18,7 +18,9 @@ extension ScriptStore {
     /// The other nodes were asked for a script, and these have not answered.
     struct Search {
         var open: [NodeID]
-        let ended: EventLoopPromise<Void>
+        /// It is given those that have not answered by then.
+        let ended: EventLoopPromise<[NodeID]>
+        var isOver = false
     }
 
     static let patience = TimeAmount.milliseconds(100)
@@ -31,9 +33,22 @@ extension ScriptStore {
     /// Removes the scripts of all nodes. Returns nil if there is no other node to wait for.
     package func flush(on loop: any EventLoop) -> EventLoopFuture<Void>? {
         removeAll()
-        tellAll(.flushed)
+        guard let peers, case let nodes = peers.awaited, !nodes.isEmpty else { return nil }
+        let deadline = loop.now + .nanoseconds(Int64(peers.timeout.nanoseconds))
         // Messages keep their order, so a node that says that it lacks a script has removed its own before.
-        return fetch(Self.digest(Array("flush \(UInt64.random(in: 0 ... .max))".utf8)), on: loop)
+        let digest = Self.digest(Array("flush \(UInt64.random(in: 0 ... .max))".utf8))
+        @Sendable func flush(_ nodes: [NodeID]) -> EventLoopFuture<Void> {
+            for node in nodes { send(.flushed, [], to: node) }
+            let silent =
+                search(for: digest, at: nodes, on: loop) ?? loop.scheduleTask(in: Self.patience) { nodes }.futureResult
+            return silent.flatMap { silent in
+                let left = peers.awaited.filter(silent.contains)
+                guard !left.isEmpty else { return loop.makeSucceededVoidFuture() }
+                return loop.now < deadline
+                    ? flush(left) : loop.makeFailedFuture(Problem.unconfirmed(by: left.map(peers.name)))
+            }
+        }
+        return flush(nodes)
     }
 
     private func send(_ message: Message, _ body: [UInt8], to node: NodeID) {
@@ -43,7 +58,12 @@ extension ScriptStore {
     /// Asks the other nodes for a script. Returns nil if there is nothing to wait for.
     func fetch(_ digest: String, on loop: any EventLoop) -> EventLoopFuture<Void>? {
         guard digest.utf8.count == 40, let nodes = peers?.reachable, !nodes.isEmpty else { return nil }
-        let (ended, isNew): (EventLoopPromise<Void>?, Bool) = searches.withLock { searches in
+        return search(for: digest, at: nodes, on: loop)?.map { _ in }
+    }
+
+    /// The future has the nodes that have not answered. Returns nil if too many searches are open.
+    private func search(for digest: String, at nodes: [NodeID], on loop: any EventLoop) -> EventLoopFuture<[NodeID]>? {
+        let (ended, isNew): (EventLoopPromise<[NodeID]>?, Bool) = searches.withLock { searches in
             guard searches[digest] == nil, searches.count < Self.maxSearches else {
                 return (searches[digest]?.ended, false)
             }
@@ -52,7 +72,7 @@ extension ScriptStore {
             return (search.ended, true)
         }
         guard let ended, isNew else { return ended?.futureResult.hop(to: loop) }
-        let timer = loop.scheduleTask(in: Self.patience) { self.update(digest) { $0.open = [] } }
+        let timer = loop.scheduleTask(in: Self.patience) { self.update(digest) { $0.isOver = true } }
         // A loop that ends fails its timers, and a promise must not be left open.
         timer.futureResult.cascadeFailure(to: ended)
         ended.futureResult.whenComplete { _ in timer.cancel() }
@@ -83,9 +103,10 @@ extension ScriptStore {
         let finished: Search? = searches.withLock { searches in
             guard var search = searches[digest] else { return nil }
             change(&search)
-            searches[digest] = search.open.isEmpty ? nil : search
-            return search.open.isEmpty ? search : nil
+            let isOver = search.isOver || search.open.isEmpty
+            searches[digest] = isOver ? nil : search
+            return isOver ? search : nil
         }
-        finished?.ended.succeed()
+        if let finished { finished.ended.succeed(finished.open) }
     }
 }

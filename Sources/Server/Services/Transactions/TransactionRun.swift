@@ -225,7 +225,10 @@ final class TransactionRun {
         if PlantedServiceBug.answeredBeforeMessages.isPlanted { completion(result) }
         let completion = PlantedServiceBug.answeredBeforeMessages.isPlanted ? { _ in } : completion
         let share = service.budget.overdraw(messages.reduce(0) { $0 + $1.bytes })
-        hub.send(messages, on: service.loop) { _ in withExtendedLifetime(share) { completion(result) } }
+        hub.send(messages, on: service.loop) { report in
+            var counts = report.counts[...]
+            withExtendedLifetime(share) { completion(result.counting(receivers: &counts)) }
+        }
     }
 
     // MARK: Sweeps
