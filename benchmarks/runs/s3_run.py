@@ -10,13 +10,19 @@ import types
 from collections.abc import Iterator
 
 from harness import HOST, ROOT, Cluster, eventually, free_port, run, same, spawn
-from support.backups import backup, brought_back, last_backup, next_time, restore_command
+from support.backups import backup, brought_back, documented_upload, last_backup, next_time, restore_command
 from support.client_relay import Relay
 
-MIB, BUCKET = 1 << 20, "s3:backups/syncline"
+MIB, BUCKET = 1 << 20, "s3:my-bucket/syncline"
 ACCESS_KEY, SECRET_KEY = "made-up-access-key", "made-up-secret-key"
 # The second upload is one of several parts, as that of a large file is.
-UPLOADS = [f"rclone copy {{}} {BUCKET}", f"rclone copy --s3-upload-cutoff 1M --s3-chunk-size 5M {{}} {BUCKET}"]
+UPLOADS = [documented_upload(), f"{documented_upload()} --s3-upload-cutoff 1M --s3-chunk-size 5M"]
+# Only the owner may make buckets. The backups use a key for the objects of one bucket.
+IDENTITIES = [
+    {"name": "owner", "credentials": [{"accessKey": "owner", "secretKey": SECRET_KEY}], "actions": ["Admin"]},
+    {"name": "backups", "credentials": [{"accessKey": ACCESS_KEY, "secretKey": SECRET_KEY}],
+     "actions": [f"{action}:my-bucket" for action in ("Read", "Write", "List")]},
+]
 
 
 def confine(port: int) -> None:
@@ -26,7 +32,7 @@ def confine(port: int) -> None:
             del os.environ[name]
     os.environ.update(
         PATH=f"{ROOT}/.build-tools/s3/bin:{os.environ['PATH']}", AWS_EC2_METADATA_DISABLED="true",
-        AWS_ACCESS_KEY_ID=ACCESS_KEY, AWS_SECRET_ACCESS_KEY=SECRET_KEY, AWS_ENDPOINT_URL=f"http://{HOST}:{port}",
+        AWS_ACCESS_KEY_ID="owner", AWS_SECRET_ACCESS_KEY=SECRET_KEY, AWS_ENDPOINT_URL=f"http://{HOST}:{port}",
         RCLONE_CONFIG=os.devnull, RCLONE_CONFIG_S3_TYPE="s3", RCLONE_CONFIG_S3_PROVIDER="SeaweedFS",
         RCLONE_CONFIG_S3_ENDPOINT=f"http://{HOST}:{port}", RCLONE_CONFIG_S3_ACCESS_KEY_ID=ACCESS_KEY,
         RCLONE_CONFIG_S3_SECRET_ACCESS_KEY=SECRET_KEY, RCLONE_RETRIES="1", RCLONE_LOW_LEVEL_RETRIES="1")
@@ -35,15 +41,17 @@ def confine(port: int) -> None:
 @contextlib.contextmanager
 def s3_server(folder: pathlib.Path, port: int) -> Iterator[None]:
     folder.mkdir()
+    (folder / "keys.json").write_text(json.dumps({"identities": IDENTITIES}))
     ports = [f"-{name}={free_port()}" for part in ("master", "volume", "filer")
              for name in (f"{part}.port", f"{part}.port.grpc")]
     words = ["weed", "server", f"-dir={folder}", f"-ip={HOST}", f"-ip.bind={HOST}", *ports, "-master.telemetry=false",
              "-master.volumeSizeLimitMB=64", "-s3", f"-s3.ip.bind={HOST}", f"-s3.port={port}",
-             f"-s3.port.grpc={free_port()}", "-s3.port.iceberg=0"]
+             f"-s3.port.grpc={free_port()}", "-s3.port.iceberg=0", f"-s3.config={folder}/keys.json"]
     with open(folder / "log", "wb") as log, spawn(*words, cwd=folder, stdout=log, stderr=log) as server:
         try:
-            probe = ["rclone", "rcat", "s3:backups/probe"]
-            eventually("the server stores", lambda: run(*probe, input="x", status=None).returncode == 0, within=90)
+            probe, owner = ["rclone", "rcat", "s3:my-bucket/probe"], {"RCLONE_CONFIG_S3_ACCESS_KEY_ID": "owner"}
+            eventually("the server stores",
+                       lambda: run(*probe, input="x", env=owner, status=None).returncode == 0, within=90)
             yield
         finally:
             server.kill()
@@ -85,6 +93,8 @@ def main() -> None:
         for key, value in values.items():
             old[0].resp().must("SET", key, value)
         folder, names = pathlib.Path(old.path("backups")), []
+        making = UPLOADS[0].replace("--s3-no-check-bucket", "")
+        assert "CreateBucket" in backup(old[0], folder, "--keep", 1, "--upload", making, status=1)
         for upload in UPLOADS:
             check_broken_upload(old, folder, upload, port)
             names.append(os.path.basename(backup(old[0], folder, "--keep", 1, "--upload", upload)["file"]))

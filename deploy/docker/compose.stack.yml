@@ -65,7 +65,7 @@ x-settings: &settings
 x-founder: &founder
   <<: *settings
   SYNCLINE_PEERS: node-0=node-0:7702,node-1=node-1:7702,node-2=node-2:7702
-  SYNCLINE_WAIT_FOR_PEERS: "true"
+  SYNCLINE_WAIT_FOR_PEERS: ${SYNCLINE_WAIT_FOR_PEERS:-true}
 
 services:
   node-0: &node-0
@@ -344,7 +344,10 @@ volumes:
   # The folders of the nodes that `--scale` adds, and the files that announce them to Prometheus and Locust.
   scaled:
   targets:
+  # `down --volumes` leaves an external volume alone. init.sh makes it.
   backups:
+    external: true
+    name: ${COMPOSE_PROJECT_NAME:-docker}_backups
   redis:
   prometheus:
   grafana:

@@ -33,7 +33,7 @@ x-node: &node
 
 x-environment: &environment
   SYNCLINE_PEERS: node-0=node-0:7702,node-1=node-1:7702,node-2=node-2:7702
-  SYNCLINE_WAIT_FOR_PEERS: "true"
+  SYNCLINE_WAIT_FOR_PEERS: ${SYNCLINE_WAIT_FOR_PEERS:-true}
   # The nodes talk on a network of their own, but without authentication: publish the ports no further than you trust.
   SYNCLINE_INSECURE: "true"
   SYNCLINE_LOG_LEVEL: ${SYNCLINE_LOG_LEVEL:-info}

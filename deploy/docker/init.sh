@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# This builds the image, makes the secrets that are missing, and sets up .env for compose.stack.yml.
+# This builds the image, makes the missing secrets and the volume for backups, and sets up .env for compose.stack.yml.
 # It never replaces a secret, and it keeps the choices of earlier runs.
 #
 #   --redis, --no-redis     A Redis backs the cache, or the cluster does. Choose before the first start.
@@ -97,6 +97,7 @@ for pair in LOCKS:node-0 QUEUES:node-1 CACHE:node-2; do
 done
 [[ $(setting COMPOSE_FILE '') = *compose.stack.yml* ]] || fail "COMPOSE_FILE names other files. Remove it first."
 echo "$settings" >.env
+docker volume create "$(setting COMPOSE_PROJECT_NAME docker)_backups" >/dev/null
 if $build; then compose --profile nodes build node-0; fi
 
 mkdir -p "$secrets"

@@ -90,8 +90,11 @@ backup:
   # The PersistentVolumeClaim of that disk. Without one there is no CronJob.
   claim: ""
   schedule: "0 3 * * *"
+  # The zone of that time. One with summer time may skip or repeat a run.
+  timeZone: Etc/UTC
   keep: 7
-  # A shell command that copies the file {} elsewhere, such as `rclone copy {} s3:my-bucket/syncline`.
+  # A shell command that copies the file {} elsewhere, such as
+  # `rclone copy --s3-no-check-bucket {} s3:my-bucket/syncline`.
   upload: ""
   # An image that has that tool beside the program, and a Secret whose keys become its variables.
   image: ""

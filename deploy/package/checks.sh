@@ -63,6 +63,20 @@ example timer
 syncline backup --verify /var/lib/syncline-backups/syncline-*.backup >/dev/null
 [[ $(syncline doctor) = *"The last backup is"* ]]
 
+step "a backup that fails is tried again"
+mkdir /run/systemd/system/syncline-backup.service.d
+printf '[Service]\nRestartSec=1\n' >/run/systemd/system/syncline-backup.service.d/quick.conf
+systemctl daemon-reload
+systemctl stop syncline
+rm /var/lib/syncline-backups/syncline-*.backup
+systemctl start --no-block syncline-backup
+has_failed_once() { [ "$(systemctl show --value --property NRestarts syncline-backup)" -gt 0 ]; }
+eventually has_failed_once
+systemctl start syncline
+has_backup() { compgen -G '/var/lib/syncline-backups/syncline-*.backup' && ! pgrep -f 'syncline backup'; } >/dev/null
+eventually has_backup
+systemctl revert --quiet syncline-backup
+
 step "the timer is set, and starts that service"
 [[ $(TZ=UTC systemctl show --value --property NextElapseUSecRealtime syncline-backup.timer) = *" 03:"* ]]
 rm /var/lib/syncline-backups/syncline-*.backup

@@ -147,6 +147,12 @@ def test_backups_are_taken_only_with_a_disk_and_by_a_pod_that_is_no_node(usual, 
     assert render({"backup": {"claim": "saved"}, "maintenance": True})["CronJob", "syncline-backup"]["spec"]["suspend"]
 
 
+@pytest.mark.parametrize("given, zone", [({}, "Etc/UTC"), ({"timeZone": None}, "Etc/UTC"),
+                                         ({"timeZone": "Asia/Tokyo"}, "Asia/Tokyo")])
+def test_the_time_of_backups_has_a_zone(given, zone):
+    same(render({"backup": {"claim": "saved"} | given})["CronJob", "syncline-backup"]["spec"]["timeZone"], zone)
+
+
 def test_no_secret_is_made_beside_those_of_the_operator(closed):
     assert not any(kind == "Secret" for kind, _ in closed)
 
@@ -154,6 +160,7 @@ def test_no_secret_is_made_beside_those_of_the_operator(closed):
 @pytest.mark.parametrize("values, message", [
     ({"image": {}}, "Set image.repository"),
     ({"replicaCount": 5}, "replicaCount"),
+    ({"settings": {"cache-sealed": ["card:", "user:"]}}, "cache-sealed"),
     ({"nodes": 0}, "nodes"),
     ({"backup": {"keep": 0}}, "keep"),
     ({"backup": {"upload": "rclone copy"}}, "upload"),

@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from harness import DEADLINE, HOST, RELEASED, ROOT, Cluster, eventually, run, same, spawn
-from support.backups import backup, backup_command, last_backup
+from support.backups import backup, backup_command, documented_upload, last_backup
 from support.growth import begun
 
 
@@ -142,15 +142,43 @@ def test_a_recorded_time_neither_falls_nor_lies_ahead(node):
     assert 1_000 < last_backup(node) <= node.http("GET", "/status").json["time_ms"] // 1_000
 
 
-def test_the_command_of_the_systemd_service_finds_its_node(node, tmp_path):
+def test_the_command_of_the_systemd_service_finds_its_node_and_is_repeated_while_that_is_down(node, tmp_path):
     unit = configparser.ConfigParser(strict=False, interpolation=None)
     unit.read(ROOT / "deploy/systemd/syncline-backup.service")
     variables = dict(word.split("=", 1) for word in shlex.split(unit["Service"]["Environment"]))
     settings = f"client-port = {node.port}\nhttp-port = {node.http_port}"
     variables["SYNCLINE_CONFIG"] = node.cluster.write("node.conf", settings)
     command = unit["Service"]["ExecStart"].replace("/usr/bin/syncline", node.binary)
-    run("sh", "-c", command.replace("/var/lib/syncline-backups", str(tmp_path)), env=variables)
+    words = "sh", "-c", command.replace("/var/lib/syncline-backups", str(tmp_path))
+    run(*words, env=variables)
     same(len(stored(tmp_path)), 1)
+    same((unit["Service"]["Restart"], unit["Unit"]["StartLimitIntervalSec"]), ("on-failure", "0"))
+    final = int(unit["Service"]["RestartPreventExitStatus"])
+    run(*words, env=variables | {"OPTIONS": "--keep none"}, status=final)
+    node.stop()
+    assert run(*words, env=variables, status=None).returncode not in (0, final)
+
+
+def test_compose_does_not_own_the_volume_of_the_backups_and_init_makes_it(tmp_path):
+    stack = yaml.safe_load((ROOT / "deploy/docker/compose.stack.yml").read_text())
+    service = stack["services"]["backup"]
+    [volume] = [stack["volumes"][each.split(":")[0]] for each in service["volumes"]
+                if each.split(":")[1] == service["command"][-1]]
+    assert volume["external"]
+    # This stands in for the engine. It notes its first request, and ends the script there.
+    (tmp_path / "docker").write_text(f'#!/bin/sh\necho "$@" >{tmp_path}/asked\nexit 9\n')
+    (tmp_path / "docker").chmod(0o755)
+    for name in "init.sh", "common.sh", ".env.example":
+        shutil.copy(ROOT / "deploy/docker" / name, tmp_path)
+    for project in None, "shop":
+        env = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "COMPOSE_PROJECT_NAME": project}
+        run(tmp_path / "init.sh", "--no-build", env=env, status=9)
+        same((tmp_path / "asked").read_text(), run("sh", "-c", f"echo volume create {volume['name']}", env=env).stdout)
+
+
+def test_every_example_has_the_upload_that_the_manual_shows_and_s3_run_tries():
+    for path in "systemd/backup.env", "docker/.env.example", "kubernetes/values.yaml":
+        assert documented_upload() in (ROOT / "deploy" / path).read_text(), path
 
 
 def test_the_compose_service_takes_a_backup_only_when_one_is_due(node, tmp_path):

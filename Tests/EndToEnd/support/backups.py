@@ -5,7 +5,7 @@ import json
 import re
 import time
 
-from harness import HOST, run
+from harness import HOST, ROOT, run
 
 
 def backup_command(node, path, *flags):
@@ -59,3 +59,8 @@ def fencing_token(node, session):
     client = node.resp()
     client.must("SESSION.OPEN", "ID", session, "TTL", 600_000)
     return client.must("LOCK.ACQUIRE", "guard", "SESSION", session)
+
+
+def documented_upload() -> str:
+    """Returns the command that BACKUP.md gives to --upload."""
+    return (ROOT / "docs/BACKUP.md").read_text().split("--upload '")[1].partition("'")[0]

@@ -35,6 +35,7 @@ container() { containers --filter "label=com.docker.compose.service=$1"; }
 remove_project() {
     containers | xargs -r docker rm --force --volumes
     in_project volume ls | xargs -r docker volume rm
+    docker volume rm --force "${COMPOSE_PROJECT_NAME}_backups"
     in_project network ls | xargs -r docker network rm
 } >/dev/null
 

@@ -127,3 +127,8 @@ for finding in "is writable" capabilities "old.token is in its "{configuration,l
 done
 quietly docker rm --volumes "$COMPOSE_PROJECT_NAME-planted"
 quietly docker rmi syncline-test/planted
+
+step "the backups outlast down --volumes"
+quietly compose down --volumes
+quietly docker run --rm --network none --volume "${COMPOSE_PROJECT_NAME}_backups:/backups:ro" --entrypoint sh \
+    "$SYNCLINE_IMAGE" -c 'syncline backup --verify /backups/syncline-*.backup'

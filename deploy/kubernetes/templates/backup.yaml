@@ -11,11 +11,13 @@ metadata:
   {{- include "syncline.metadata" . | nindent 2 }}
 spec:
   schedule: {{ $backup.schedule | default "0 3 * * *" | quote }}
+  timeZone: {{ $backup.timeZone | default "Etc/UTC" | quote }}
   suspend: {{ .Values.maintenance }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      backoffLimit: 3
+      # The pauses double from 10 s up to 6 min, so these tries outlast an outage of half an hour.
+      backoffLimit: 10
       # An upload that hangs must not keep the next day's backup from starting.
       activeDeadlineSeconds: 43200
       template:

@@ -36,8 +36,8 @@ struct BackupCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "A shell command that copies the verified file {} elsewhere, such as 'rclone copy {} s3:backups'. If it "
-                + "fails, the backup does not count.",
+            "A shell command that copies the verified file {} elsewhere, such as "
+                + "'rclone copy --s3-no-check-bucket {} s3:backups'. If it fails, the backup does not count.",
             valueName: "command"
         )
     )
