@@ -68,6 +68,7 @@ def authorization() -> dict[str, str]:
         if not text:
             data = Path(path).read_bytes()
             text = data.decode("utf-16" if data[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE) else "utf-8-sig")
+            text = "\n".join(line for line in text.splitlines() if not line.lstrip().startswith("#"))
         return {"Authorization": f"Bearer {text.strip().splitlines()[0].strip()}"}
     except (OSError, UnicodeError, IndexError):
         # The path is not shown, because it may be the token itself, given in the wrong variable.

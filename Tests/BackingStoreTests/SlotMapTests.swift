@@ -78,5 +78,7 @@ struct SlotMapTests {
         for text in ["ERR unknown command", "NOPERM no permissions", "WRONGTYPE x", "", "ERR a - b"] {
             #expect(BackingStoreError(reply: text) == .refused(text: text))
         }
+        let quoting = "NOPERM User u has no permissions to access the '"
+        #expect(BackingStoreError(reply: quoting + "syncline:1:{0}:k:id' key").description == quoting + "(hidden)")
     }
 }

@@ -178,6 +178,7 @@ extension RealProcesses {
         func otherMembers() throws {
             try withCluster(start: false) { cluster in
                 // The cluster stays at level 1 while its third node is missing.
+                cluster.nodes[0].settings += ["--no-wait-for-peers"]
                 for node in cluster.nodes.prefix(2) { try cluster.start(node) }
                 for node in cluster.nodes.prefix(2) { try node.waitUntilReady() }
                 let held = try HeldLocks(cluster.nodes[0], count: 5, ttlMilliseconds: 120_000)

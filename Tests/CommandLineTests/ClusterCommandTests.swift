@@ -26,6 +26,8 @@ struct ClusterCommandTests {
         let shown = ClusterAssignment.text(try decoded(Self.settings))
         #expect(shown == "replicas=3 moves=off moves-in=2 moves-out=2 move-bytes=64MiB replace-after=90s")
         #expect(try ClusterAssignment.body(shown.split(separator: " ").map(String.init)) == Self.settings)
+        #expect(try ClusterAssignment.body(["key-shards=auto"]) == #"{"key_shards":0}"#)
+        #expect(throws: (any Error).self) { try ClusterAssignment.body(["key-shards=0"]) }
         #expect(try ClusterAssignment.body(["replace-after=0"]) == #"{"replace_after_ms":0}"#)
         #expect(try ClusterAssignment.body(["replace-after=5"]) == #"{"replace_after_ms":5000}"#)
     }

@@ -77,8 +77,8 @@ struct HTTPAdmissionTests {
         try talk.say("SET a 1|FLUSHALL|GET a|GET b|GET c|AUTH name no")
         authenticator.tick(at: .now() + .seconds(1))
         let expected = [
-            "ada FLUSHALL cache:* done", "ada GET cache:a forbidden 1", "unauthenticated 1",
-            "ada GET cache:c forbidden 2",
+            "ada FLUSHALL cache:* done", "ada GET cache:(hidden) forbidden 1", "unauthenticated 1",
+            "ada GET cache:(hidden) forbidden 2",
         ]
         #expect(lines.all.withLock { $0.sorted() } == expected.sorted())
         for host in 0..<200 {

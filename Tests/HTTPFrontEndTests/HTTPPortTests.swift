@@ -7,6 +7,7 @@ import Testing
 @testable import SynclineHTTPFrontEnd
 @testable import SynclineHTTPServer
 @testable import SynclinePorts
+@testable import SynclineSecrets
 @testable import SynclineServices
 
 extension HTTPTests {
@@ -40,6 +41,21 @@ extension HTTPTests {
             #expect(checks.status == 503 && checks.body.contains("[-]node failed: it reads its data\n"))
             httpPort.open(application)
             #expect(try await exchange(port, "GET", "/metrics").body == "syncline_up 1\n")
+        }
+    }
+
+    @Test("where tokens are required, only the admin token learns what a starting node waits for")
+    func protectedStart() async throws {
+        var configuration = HTTPConfiguration(port: 0)
+        configuration.startReaders = [Cryptography.sha256(Array("right".utf8))]
+        let httpPort = HTTPPort(configuration: configuration, observer: SilentObserver(), logger: Self.logger)
+        httpPort.tells("waits for node-2")
+        #expect(httpPort.publicReason == "is starting")
+        try await withDoor(httpPort) { port in
+            for header in ["X: y", "Authorization: Bearer wrong", "Authorization: Bearer right"] {
+                let reply = try await exchange(port, "GET", "/readyz", header: header)
+                #expect(reply.status == 503 && reply.body.contains("node-2") == header.hasSuffix("right"))
+            }
         }
     }
 

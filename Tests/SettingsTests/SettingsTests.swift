@@ -250,12 +250,14 @@ struct SettingsTests {
                 wal.segment.bytes = 16 mib # c
                 lease.reads = yes # c
                 peers = # none yet
-                data.dir = /data #1
+                redis.tls.ca = /ca #1
+                memory = redis
+                redis.url = rediss://h
                 """
         )
         #expect(settings.clientPort == 9000 && settings.walSegmentBytes == 16 << 20 && settings.leaseReads)
-        #expect(settings.peers.isEmpty && settings.dataDirectory == "/data #1")
-        #expect(settings.warnings.map(\.subject) == ["data.dir in /etc/s.conf, line 5"])
+        #expect(settings.peers.isEmpty && settings.redis.configuration.tls.authorityFile == "/ca #1")
+        #expect(settings.warnings.map(\.subject) == ["redis.tls.ca in /etc/s.conf, line 5"])
         #expect(try resolve(file: "data.dir = \"/data #1\"").warnings.isEmpty)
         // Where it is what is wrong, it is told with the problem.
         #expect(problems(file: "host = 0.0.0.0 # all").map(\.subject) == ["host", "host in /etc/s.conf, line 1"])
@@ -280,11 +282,11 @@ struct SettingsTests {
     @Test("the values of JSON are those that its numbers, lists and escapes mean")
     func json() throws {
         let settings = try resolve(
-            file: ##"{"client": {"port": 9000.0}, "shards": 1e1, "peers": [], "data.dir": "/\u00e9 // \"#\"", "##
+            file: ##"{"client": {"port": 9000.0}, "shards": 1e1, "peers": [], "data.dir": "/\u00e9 // \"#\"x", "##
                 + ##""cluster.id": 12345678901234567890123456789012}"##
         )
         #expect(settings.clientPort == 9000 && settings.shards == 10 && settings.peers.isEmpty)
-        #expect(settings.dataDirectory == "/é // \"#\"" && settings.clusterID?.first == 0x12)
+        #expect(settings.dataDirectory == "/é // \"#\"x" && settings.clusterID?.first == 0x12)
     }
 
     @Test(

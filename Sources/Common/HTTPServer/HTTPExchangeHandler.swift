@@ -36,6 +36,7 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
     private let delegate: any HTTPConnectionDelegate
     private let budget: RequestBudget
     private let decoding: RequestDecoding?
+    private let browserNames: BrowserNames?
     private var sequel = RequestDecoding.Sequel.goesOn
     private var exchange: HTTPExchange?
     private var contexts: (own: ChannelHandlerContext, encoder: ChannelHandlerContext)?
@@ -52,7 +53,13 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
     private var isClosing = false
     private var lingering: Scheduled<Void>?
 
-    init(delegate: any HTTPConnectionDelegate, budget: RequestBudget, decoding: RequestDecoding? = nil) {
+    init(
+        delegate: any HTTPConnectionDelegate,
+        budget: RequestBudget,
+        decoding: RequestDecoding? = nil,
+        browserNames: BrowserNames? = nil
+    ) {
+        self.browserNames = browserNames
         (self.delegate, self.budget, self.decoding) = (delegate, budget, decoding)
     }
 
@@ -127,6 +134,9 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
             switch part {
             case .head(let head):
                 if let refusal = head.refusal { return refuse(refusal, isHead: head.method == .HEAD, context) }
+                if let name = browserNames?.foreignName(in: head, on: context.channel) {
+                    return refuse(.foreignName(name), isHead: head.method == .HEAD, context)
+                }
                 exchange = HTTPExchange(head)
                 bodyBytes = 0
             case .body(let bytes): bodyBytes += bytes.readableBytes

@@ -57,7 +57,12 @@ package final class HTTPListener: Sendable {
         let (pipeline, decoding) = (channel.pipeline.syncOperations, RequestDecoding(configuration))
         try pipeline.addHandlers([HTTPResponseEncoder(), decoding])
         try decoding.addDecoder(to: pipeline)
-        let exchanges = HTTPExchangeHandler(delegate: delegate, budget: configuration.budget, decoding: decoding)
+        let exchanges = HTTPExchangeHandler(
+            delegate: delegate,
+            budget: configuration.budget,
+            decoding: decoding,
+            browserNames: configuration.browserNames
+        )
         let deadlines = HTTPConnectionHandler(delegate: delegate, configuration: configuration)
         let place = ConnectionLimitHandler(places, delegate: delegate)
         try pipeline.addHandlers([exchanges, deadlines])

@@ -39,6 +39,8 @@ package enum HTTPRefusal {
     /// A request that RFC 9110 or RFC 9112 forbids, with the reason.
     case forbidden(String)
     case targetTooLong(limit: Int)
+    /// A browser has come under this name, which is not among the `BrowserNames`.
+    case foreignName(String)
     case contentCoding, transferCoding, unknownExpectation
 }
 
@@ -46,6 +48,8 @@ package enum HTTPRefusal {
 package protocol HTTPServerConfiguration: Sendable {
     var host: String { get }
     var port: Int { get }
+    /// With nil, browsers are served under any name.
+    var browserNames: BrowserNames? { get }
     var budget: RequestBudget { get }
     var headerBytes: Int { get }
     var headerCount: Int { get }

@@ -29,14 +29,20 @@ package struct KeyRing: Sendable {
             let scope = words.count > 1 ? words[1] : "*"
             // A key that lost its line end must not be shown as a prefix.
             guard words.first == "plain", EncryptionKey(Secret(String(scope.suffix(64)))) == nil,
-                let prefixes = EncryptedPrefixes(scope)
+                let prefixes = Self.prefixes(scope)
             else {
-                throw Mistake(reason: "its entry \(number) is neither 64 hexadecimal digits nor `plain [PREFIX,…]`")
+                throw Mistake(reason: "its entry \(number) is neither 64 hexadecimal digits nor like `plain a:,b:`")
             }
             plain.append((words.count > 1 ? prefixes : nil, keys.isEmpty))
             ids.append(words.count == 1 ? "plain" : "plain " + prefixes.names.joined(separator: ","))
         }
         guard !keys.isEmpty else { throw Mistake(reason: "it has no key") }
+    }
+
+    private static func prefixes(_ scope: String) -> EncryptedPrefixes? {
+        let items = scope.split(separator: ",", omittingEmptySubsequences: false)
+        let read = try? items.map { try WrittenPrefix(Secret(String($0)).trimmed.revealed).text }
+        return read.flatMap { EncryptedPrefixes($0.joined(separator: ",")) }
     }
 
     package var allowsPlain: Bool { !plain.isEmpty }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import NIOCore
-import SynclineHTTPServer
+package import SynclineHTTPServer
 package import SynclineLoopSupport
 import SynclinePorts
 package import SynclineServices
@@ -35,8 +35,10 @@ package struct HTTPConfiguration: HTTPServerConfiguration {
     package var heartbeat: TimeAmount
     /// The time to live of sessions that do not name one, in milliseconds.
     package var sessionTTL: UInt64
-    /// A node that starts cannot check tokens yet, so it keeps its reasons to itself if tokens are required.
-    package var explainsStart: Bool = true
+    /// Where tokens are required, the SHA-256 of each admin token. A node that starts knows no others yet, and tells
+    /// its reasons only to their holders. With nil it tells everybody.
+    package var startReaders: [[UInt8]]?
+    package var browserNames: BrowserNames? = BrowserNames()
     /// The name under which the node answers while it starts.
     package var nodeName = ""
     package var filter = ServiceFilter()

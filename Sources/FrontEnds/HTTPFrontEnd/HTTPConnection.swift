@@ -60,7 +60,7 @@ struct HTTPConnection: Sendable {
             return .reply(Problem(.otherNode, text).reply)
         }
         return switch httpPort.stage.withLock(\.self) {
-        case .starting(let check): .reply(HTTPPort.reply(to: head, waitingFor: check))
+        case .starting(let check): .reply(httpPort.reply(to: head, waitingFor: check))
         case .open(let table): await respond(to: head, &parts, from: table)
         }
     }

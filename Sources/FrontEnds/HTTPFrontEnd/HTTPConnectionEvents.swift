@@ -31,6 +31,9 @@ extension Problem {
         switch refusal {
         case .crowded(let limit): self = .crowded("\(limit) HTTP connections are open at this node already")
         case .forbidden(let reason): self.init(.badRequest, "\(reason); nothing was done")
+        case .foreignName(let name):
+            let next = "nothing was done, use the node's address, or add the name to its setting http-names"
+            self.init(.crossSite, "this node serves no browser under the name \(name); \(next)")
         case .targetTooLong(let limit): self.init(.targetTooLong, "a path with its query may have \(limit) bytes")
         case .contentCoding: self.init(.contentCoding, "a body must come without Content-Encoding; nothing was done")
         case .transferCoding: self.init(.transferCoding, "the only Transfer-Encoding is chunked; nothing was done")

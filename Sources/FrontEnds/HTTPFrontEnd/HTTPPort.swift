@@ -6,6 +6,7 @@ import Synchronization
 import SynclineCatalogue
 package import SynclineHTTPServer
 import SynclinePorts
+import SynclineSecrets
 package import SynclineServices
 package import SynclineTLS
 
@@ -39,8 +40,19 @@ package final class HTTPPort: Sendable {
 
     /// Readiness checks get `reason` as what the node is doing, such as `reads its data`.
     package func tells(_ reason: String) {
-        guard configuration.explainsStart else { return }
         stage.withLock { $0 = .starting(ReadinessCheck(name: "node", failure: reason)) }
+    }
+
+    /// What the node is doing, as far as a client without a token may know, or nil once it has started.
+    package var publicReason: String? {
+        guard case .starting(let check) = stage.withLock(\.self) else { return nil }
+        return shown(check, to: nil).failure
+    }
+
+    private func shown(_ check: ReadinessCheck, to token: [UInt8]?) -> ReadinessCheck {
+        guard let readers = configuration.startReaders else { return check }
+        if let token, readers.contains(Cryptography.sha256(token)) { return check }
+        return ReadinessCheck(name: "node", failure: "is starting")
     }
 
     /// Makes the front end answer all later requests.
@@ -94,7 +106,8 @@ package final class HTTPPort: Sendable {
     private var table: HTTPRouteTable? { if case .open(let table) = stage.withLock(\.self) { table } else { nil } }
 
     /// Returns the answer to every request while the node starts.
-    static func reply(to head: HTTPRequestHead, waitingFor check: ReadinessCheck) -> HTTPReply {
+    func reply(to head: HTTPRequestHead, waitingFor whole: ReadinessCheck) -> HTTPReply {
+        let check = shown(whole, to: head.bearerToken)
         let (path, query) = head.target
         let isVerbose = query.contains("verbose")
         let answer =

@@ -94,7 +94,7 @@ package final class RESPServer: Sendable {
     }
 
     /// A client that comes without TLS where it is required is told so in its own protocol.
-    private static func refusePlain(_: ByteBuffer, _: any Channel) -> ByteBuffer? {
+    package static func refusePlain(_: ByteBuffer, _: any Channel) -> ByteBuffer? {
         ByteBuffer(
             string: "-ERR this port takes TLS only; use redis-cli --tls --cacert FILE, or a rediss:// address\r\n"
         )

@@ -28,6 +28,7 @@ package final class SQSHandler: ChannelDuplexHandler, RemovableChannelHandler {
     private let deadlines: HTTPConnectionHandler
     private let hasPlace: Bool
     private let findServices: () -> SQSServices?
+    private let startReason: () -> String?
     private var gate: SQSGate
     private var context: ChannelHandlerContext?
     private var arrival: Arrival?
@@ -41,10 +42,12 @@ package final class SQSHandler: ChannelDuplexHandler, RemovableChannelHandler {
     package init(
         _ connection: AcceptedConnection,
         services: @escaping () -> SQSServices?,
+        startReason: @escaping () -> String? = { nil },
         loggedIn: @escaping () -> Void
     ) {
         (exchanges, deadlines, hasPlace) = (connection.exchanges, connection.deadlines, connection.hasPlace)
         findServices = services
+        self.startReason = startReason
         gate = SQSGate(address: connection.channel.remoteAddress, loggedIn: loggedIn)
     }
 
@@ -83,7 +86,8 @@ package final class SQSHandler: ChannelDuplexHandler, RemovableChannelHandler {
 
     private func open(_ head: HTTPRequestHead, _ format: WireFormat, on loop: any EventLoop) {
         guard let services = findServices() else {
-            return refuse(SQSError(.unavailable, "The node is starting; try again shortly."), format)
+            let reason = startReason() ?? "is starting"
+            return refuse(SQSError(.unavailable, "The node \(reason). Try again shortly."), format)
         }
         arrival = Arrival(head: head, format: format, services: services)
         guard hasPlace else { return refuse(Problem.crowded("this node has reached its max-http-connections")) }

@@ -56,17 +56,17 @@ struct AccessOptions: ParsableArguments {
     /// A file is read for each connection, so a command that runs for long follows a rotation.
     private func token(_ environment: [String: String]) -> SynclineClient.TokenSource? {
         if authTokenFile == nil, let text = environment["SYNCLINE_AUTH_TOKEN"] {
-            return { try Self.firstLine(Secret(text), of: "SYNCLINE_AUTH_TOKEN") }
+            return { try Self.first(Secret(text).filledLines, of: "SYNCLINE_AUTH_TOKEN") }
         }
         guard let path = authTokenFile ?? environment["SYNCLINE_AUTH_TOKEN_FILE"] else { return nil }
         // The path is not shown, because it may be the token itself, given in the wrong place.
         let origin = "the file that \(authTokenFile == nil ? "SYNCLINE_AUTH_TOKEN_FILE" : "--auth-token-file") names"
-        return { try Self.firstLine(try? SecretFile(path: path).read(), of: origin) }
+        return { try Self.first(try? SecretFile(path: path).read().lines, of: origin) }
     }
 
-    private static func firstLine(_ secret: Secret?, of origin: String) throws -> String {
-        if let line = secret?.lines.first { return line.revealed }
-        let fault = secret == nil ? "cannot be read as text" : "holds no token"
+    private static func first(_ lines: [Secret]?, of origin: String) throws -> String {
+        if let line = lines?.first { return line.revealed }
+        let fault = lines == nil ? "cannot be read as text" : "holds no token"
         throw SynclineError(code: .unauthenticated, message: "\(origin) \(fault)")
     }
 }

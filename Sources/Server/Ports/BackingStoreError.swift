@@ -24,7 +24,9 @@ package enum BackingStoreError: Error, Sendable, Equatable {
     package static let stopped = BackingStoreError.down(reason: "the node is shutting down")
 
     /// - Parameter reply: the text of an error reply, its code first.
-    package init(reply: String) {
+    package init(reply whole: String) {
+        // The text reaches the node's log. Redis may quote a key, and the value behind it.
+        let reply = whole.firstRange(of: "syncline:").map { whole[..<$0.lowerBound] + "(hidden)" } ?? whole
         if let known = Self.known(code: reply.prefix { $0 != " " }, reply) {
             self = known
             return

@@ -9,7 +9,9 @@ package enum TokenRules {
 
     /// Returns why the value of `admin-token` cannot be used.
     package static func flaw(ofAdminTokens secret: Secret, mayBeWeak: Bool) -> String? {
-        guard (1...Principal.maxTokens).contains(secret.lines.count) else { return "it must have one or two lines" }
+        guard (1...Principal.maxTokens).contains(secret.lines.count) else {
+            return "it must have one or two lines that do not begin with #"
+        }
         guard !mayBeWeak else {
             return secret.lines.allSatisfy { $0.revealed.utf8.count <= longestSecret }
                 ? nil : "a token has at most \(longestSecret) bytes"
@@ -18,6 +20,7 @@ package enum TokenRules {
     }
 
     package static func flaw(ofToken token: Secret) -> String? {
+        guard !token.isComment else { return "a token does not begin with #, which makes it a comment in a file" }
         let bytes = token.revealed.utf8
         let isPrintable = bytes.allSatisfy { $0 > 0x20 && $0 < 0x7f }
         if isPrintable, (shortestSecret...longestSecret).contains(bytes.count) { return nil }

@@ -54,7 +54,7 @@ extension PeerAddress {
         } else if host.contains(":") {
             throw SettingValueError("the IPv6 address in '\(entry)' has no brackets", "write it as name=[::1]:7702")
         }
-        guard !host.isEmpty, !host.contains(where: \.isWhitespace) else {
+        guard !host.isEmpty, !host.contains(where: { $0.isWhitespace || "\"'[];=".contains($0) }) else {
             throw SettingValueError("the entry '\(entry)' has no host", remedy)
         }
         return PeerAddress(name: name, host: host, port: port)
@@ -62,12 +62,15 @@ extension PeerAddress {
 }
 
 package enum NodeName {
+    static var wholeHostName: String {
+        var bytes = [CChar](repeating: 0, count: 256)
+        guard gethostname(&bytes, bytes.count - 1) == 0 else { return "" }
+        return String(decoding: bytes.map(UInt8.init(bitPattern:)).prefix { $0 != 0 }, as: UTF8.self)
+    }
+
     /// The host's name up to its first dot, if a node may be called so.
     static var ofHost: String? {
-        var bytes = [CChar](repeating: 0, count: 256)
-        guard gethostname(&bytes, bytes.count - 1) == 0 else { return nil }
-        let label = bytes.map(UInt8.init(bitPattern:)).prefix { $0 != 0 && $0 != UInt8(ascii: ".") }
-        let name = String(decoding: label, as: UTF8.self)
+        let name = String(wholeHostName.prefix { $0 != "." })
         return isValid(name) ? name : nil
     }
 

@@ -29,6 +29,10 @@ package enum SettingKind: Sendable, Equatable {
     case addresses
     /// IP addresses and networks, separated by commas.
     case networks
+    /// Key prefixes, separated by commas.
+    case prefixes
+    /// `prefix=word,…`, where a word may also stand alone.
+    case prefixRules
     /// A decimal number, kept in thousandths within this range.
     case thousandths(ClosedRange<Int>)
 
@@ -49,7 +53,16 @@ package enum SettingKind: Sendable, Equatable {
         case .address: "host[:port]"
         case .addresses: "host[:port],…"
         case .networks: "address[/bits],…"
+        case .prefixes: "prefix,…"
+        case .prefixRules: "prefix=word,…"
         case .thousandths(let range): "number \(Double(range.lowerBound) / 1_000)–\(range.upperBound / 1_000)"
+        }
+    }
+
+    var isList: Bool {
+        switch self {
+        case .choices, .peers, .addresses, .networks, .prefixes, .prefixRules: true
+        default: false
         }
     }
 

@@ -17,7 +17,8 @@ enum SettingValue: Sendable, Equatable {
 
     init(_ written: String, as kind: SettingKind) throws(SettingValueError) {
         // Secrets of Kubernetes and files of variables often bring a line end along. In a text it may be meant.
-        let text = if case .text = kind { written } else { written.trimmingSpaces }
+        var text = if case .text = kind { written } else { written.trimmingSpaces }
+        if kind.isList { text = SettingList.withCommas(text) }
         switch kind {
         case .integer(let range): self = .integer(try Self.integer(text, in: range))
         case .integerOrAuto(let range):
@@ -64,6 +65,8 @@ enum SettingValue: Sendable, Equatable {
                 throw SettingValueError(error.reason, "list addresses and networks, as in 10.0.0.5,10.1.0.0/16,::1")
             }
             self = .text(text)
+        case .prefixes: self = .text(try SettingList.prefixes(text))
+        case .prefixRules: self = .text(try SettingList.rules(text))
         case .thousandths(let range):
             guard let count = Double(text).flatMap({ Int(exactly: ($0 * 1_000).rounded()) }), range.contains(count)
             else { throw SettingValueError("'\(text)' is not a \(kind.summary)", "use a number such as 2 or 0.5") }

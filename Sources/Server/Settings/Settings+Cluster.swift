@@ -24,6 +24,13 @@ extension Settings {
     /// This node's name and host, and the hosts of its first peers.
     package var namesAndHosts: [String] { [nodeID, advertise?.host ?? host] + peers.map(\.host) }
 
+    /// The names of this node and its cluster that the machine or a setting other than `http-names` knows.
+    package var ownNames: [String] {
+        let sqs = sqsURL?.split(separator: "/").last.flatMap { try? HostPort(parsing: String($0)) }
+        let addresses = seeds + [advertiseClient, sqs].compactMap { $0 }
+        return namesAndHosts + [host, NodeName.wholeHostName] + addresses.map(\.host)
+    }
+
     /// The number of replicas to aim for. A cluster that begins with few nodes gets the default number as it grows.
     var wantedReplicas: Int { values.isWritten("replicas") ? replicas : Self.defaultReplicas }
 

@@ -80,6 +80,7 @@ package struct Settings: Sendable {
     package var trustedProxies: NetworkList {
         (try? NetworkList(values.text("trusted-proxies") ?? "")) ?? NetworkList()
     }
+    package var httpNames: [String] { values.addresses("http-names").map(\.host) }
     package var auth: Protection { values.text("auth").flatMap(Protection.init) ?? .off }
     package var adminToken: SecretSetting? { values.secret("admin-token") }
     package var allowsWeakAdminToken: Bool { values.boolean("weak-admin-token") }
@@ -165,7 +166,7 @@ extension Settings {
         if let memoryLimit { resolution.fit(into: memoryLimit) }
         let warnings = sources.warnings + resolution.exposedPasswords
         let settings = Settings(values: resolution, memoryLimit: memoryLimit, warnings: warnings)
-        let problems = SettingsContradictions(settings, flags: flags).problems
+        let problems = SettingsContradictions(settings, flags: flags).problems + settings.folderProblems(sources)
         // A misunderstood value may well be the cause.
         guard problems.isEmpty else { throw SettingsError(problems + sources.warnings) }
         return settings

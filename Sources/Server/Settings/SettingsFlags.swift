@@ -3,7 +3,7 @@ import SynclineFormats
 
 /// The flags of `syncline node`, read by the settings table itself so that every setting is a flag.
 struct SettingsFlags {
-    /// Setting keys and values; the last of a repeated flag wins.
+    /// Setting keys and values; the last of a repeated flag wins, unless it takes a list.
     private(set) var values: [String: String] = [:]
     private(set) var configPath: String?
 
@@ -63,6 +63,9 @@ struct SettingsFlags {
         guard let value else {
             let form = definition?.kind.summary ?? "path"
             return SettingProblem("--\(name)", "its value is missing", "write --\(name) with \(form)")
+        }
+        if definition?.kind.isList == true, values[name] ?? value != value {
+            return SettingProblem("--\(name)", "it is given twice", "give it once, with commas between the items")
         }
         if definition == nil { configPath = value } else { values[name] = value }
         return nil

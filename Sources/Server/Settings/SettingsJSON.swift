@@ -111,6 +111,12 @@ struct SettingsJSON {
             reader.isSkipping = true
             try reader.value(key, depth: depth)
             reader.isSkipping = wasSkipping
+            if let lost = reader.entries[count...].first(where: { SettingDefinition.protects($0.key) }) {
+                throw reader.failure(
+                    "a name is repeated in one object, so \(lost.key) would not count",
+                    "merge the two"
+                )
+            }
             reader.entries.removeSubrange(count...)
             if !first.isEmpty { reader.entries[first.lowerBound].doubt = Self.repetition }
         }

@@ -17,7 +17,13 @@ package enum SettingsReport {
         objects or dotted keys) or lines of `key = value`, and it may have comments. Dots and dashes in its keys mean
         the same, and letter case does not matter.
         A text value, such as a directory, is everything after `=` on its line, including any `#`, so put
-        its comment on the line above.
+        its comment on the line above. A node refuses to make a data directory whose name seems to hold a comment,
+        quotes, `~` or a variable.
+
+        Write a list with commas, as in `card:,user:`, or as JSON, as in `["card:", "user:"]`, and give its flag only
+        once. A key prefix may have letters, digits, `:_-./@=+%~!&`, a `#` that does not come first, and the braces
+        of a hash tag. Any other character needs a backslash before it, as in `list\\[1\\]:`, so that a list in another
+        notation is refused instead of matching no key.
 
         In the settings file, a secret's key followed by `.file`, such as `admin.token.file`, names the file that holds
         the secret. These paths, and those of `tls.cert`, `tls.key` and `tls.ca`, are relative to the settings file.
@@ -33,14 +39,14 @@ package enum SettingsReport {
         | Settings | What a node with an empty data directory does |
         |---|---|
         | Neither `peers` nor `seeds` | It starts a cluster of its own, which others can join. |
-        | `peers` | It starts the cluster of exactly those nodes, or joins it if it has reached feature level 2. |
+        | `peers` | It starts the cluster of those nodes once all have answered, or joins it from feature level 2 on. |
         | `seeds` | It waits until a member answers at one of their addresses, and joins that cluster. |
         | `seeds` and `bootstrap-expect` | It joins likewise, or bootstraps one if every address answers as empty. |
 
         Nodes that bootstrap need the same `bootstrap-expect`, `replicas` and fixed settings. They refuse when they find
         twice `bootstrap-expect` nodes that may bootstrap, because only so many could start two clusters. A joining node
         takes over the fixed settings that it has left at their defaults, and ends with an error if another one
-        differs. While a node waits, `/readyz` and its log say for what.
+        differs. While a node waits, `/readyz` and its log say for what, and how to go on.
 
         A member keeps the members' addresses on its disk, so it starts without `peers` and `seeds`. It asks its
         `seeds` again while a member is missing, so all nodes may come back with other addresses at the same time.

@@ -43,6 +43,11 @@ struct SettingsSources {
         entries.compactMap { entry in entry.doubt.map { SettingProblem(subject(entry), $0.cause, $0.remedy) } }
     }
 
+    /// Whether the value comes from the file, with a warning.
+    func doubts(_ row: ResolvedSetting) -> Bool {
+        row.origin == .file(path: filePath) && entry(row.definition)?.doubt != nil
+    }
+
     /// Returns the text that takes precedence for this setting and its origin, or nil if it is written nowhere.
     func lookup(_ definition: SettingDefinition) -> (text: String, origin: SettingOrigin)? {
         if let text = flags[definition.key] { return (text, .flag(definition.flag)) }

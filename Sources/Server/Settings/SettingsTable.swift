@@ -7,6 +7,11 @@ extension SettingDefinition {
     package static let all: [SettingDefinition] =
         identity + membership + network + security + raft + storage + limits + cache + backingStore + logging
 
+    /// Whether ignoring the value under this key of a settings file could leave data unprotected.
+    static func protects(_ key: String) -> Bool {
+        (security + all.filter(\.kind.isList)).contains { $0.key == key || $0.pathKey == key }
+    }
+
     private static let identity: [SettingDefinition] = [
         Self("node-id", .nodeName, default: "node-0")
             .common(
@@ -18,10 +23,10 @@ extension SettingDefinition {
                 "The name, host and peer port of every node that the cluster starts with, including this one. "
                     + "Without it and without `seeds`, a new node starts a cluster of its own."
             ),
-        Self("wait-for-peers", .boolean, default: "false")
+        Self("wait-for-peers", .boolean, default: "true")
             .advanced(
-                "Whether a node without data waits for all `peers` to answer before it creates a cluster. This "
-                    + "keeps nodes that lost their disks from creating a second one."
+                "Whether a node without data waits for all `peers` to answer before it creates a cluster. With "
+                    + "`false`, nodes that have lost their disks can create a second one."
             ),
         Self("cluster-id", .hexadecimal(bytes: 16))
             .advanced(
@@ -151,6 +156,11 @@ extension SettingDefinition {
             ),
         Self("trusted-proxies", .networks)
             .common("The addresses of proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed."),
+        Self("http-names", .addresses)
+            .common(
+                "Further host names under which browsers may use the HTTP port without tokens or TLS. Addresses, "
+                    + "`localhost` and the names in other settings need no entry. Ports are ignored."
+            ),
         Self("sentinel-name", .nodeName, default: "syncline")
             .advanced("The master's name for clients that use the nodes as Sentinels, the same at all nodes."),
         Self("sentinel-auth", .choice(["required", "optional"]), default: "required")
@@ -203,7 +213,7 @@ extension SettingDefinition {
             ),
         Self("rate-bytes", .bytes(0...(1 << 40)), default: "0")
             .common("The limit on the bytes of requests and answers in a second. It applies like `rate-ops`."),
-        Self("cache-sealed", .text(maximumBytes: 4096))
+        Self("cache-sealed", .prefixes)
             .common("The prefixes of the keys whose values the node encrypts, as in `card:,user:`, or `*` for all."),
         Self("cache-keys", .text(maximumBytes: 4096), secret: true).onlyFromFile
             .common(
@@ -319,7 +329,7 @@ extension SettingDefinition {
                     + "two can lose writes if that node fails. `cache-namespaces` or the write itself may name another "
                     + "mode."
             ),
-        Self("cache-namespaces", .text(maximumBytes: 4096))
+        Self("cache-namespaces", .prefixRules)
             .advanced(
                 "The durability by key prefix, as in `session:=volatile,price:=replicated`. The longest matching "
                     + "prefix applies."
@@ -334,7 +344,7 @@ extension SettingDefinition {
                 "The limit on the keys and values that a node stores in all its shards, like Redis\' "
                     + "`maxmemory`. With `--memory redis` it limits what the shards keep beside Redis."
             ),
-        Self("cache-store-policy", .text(maximumBytes: 4096), default: "noeviction")
+        Self("cache-store-policy", .prefixRules, default: "noeviction")
             .common(
                 "The policy for a full store, like Redis' `maxmemory-policy`: `noeviction`, `volatile-lru`, "
                     + "`allkeys-lru` or `volatile-ttl`. A key prefix may have its own, as in "

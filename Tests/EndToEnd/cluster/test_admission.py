@@ -197,7 +197,7 @@ def test_the_first_of_peers_returns_with_accept_data_loss_and_a_restored_pair_st
 
 def test_a_directory_at_level_1_needs_its_peers(cluster, pair):
     early = Seeded(cluster, "early", "--shards", 2)
-    early.flags += ["--peers", f"early={early.address},later={HOST}:{free_port()}"]
+    early.flags += ["--peers", f"early={early.address},later={HOST}:{free_port()}", "--no-wait-for-peers"]
     early.start(wait=False)
     eventually("it has started", lambda: "the node started" in early.log())
     early.kill()

@@ -126,6 +126,7 @@ def test_a_node_leaves_when_it_stops_if_others_can_take_its_copies(cluster, newc
 def test_members_stay_fixed_until_a_founder_that_never_starts_is_given_up():
     with Cluster(3, flags=FLAGS) as cluster:
         first, second, absent = cluster
+        first.flags = ["--no-wait-for-peers"]
         for each in first, second:
             each.start(wait=False)
         for each in first, second:

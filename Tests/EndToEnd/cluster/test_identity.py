@@ -4,7 +4,7 @@
 import os
 import shutil
 
-from harness import DEADLINE, Cluster, Node, Refusal, eventually, fields, same
+from harness import DEADLINE, HOST, Cluster, Node, Refusal, eventually, fields, run, same
 from support.backups import backup, fencing_token, next_time, restore_node
 from support.certificates import linked
 from support.growth import at_rest, begun, join
@@ -133,6 +133,7 @@ def test_an_older_lone_node_with_the_name_of_a_missing_founder_stops_nobody():
                                 f"{lone.name}=127.0.0.1:{lone.peer_port}"]
         lone.start()
         lone.stop()
+        cluster[0].flags = ["--no-wait-for-peers"]
         for node in cluster[:2]:
             node.start(wait=False)
         put(cluster[0], "paid", "yes")
@@ -164,18 +165,50 @@ def test_a_node_that_forgot_a_write_does_not_elect_one_that_lacks_it_even_after_
         has(emptied, "paid", "yes")
 
 
-def test_with_wait_for_peers_empty_nodes_found_nothing_beside_a_silent_survivor():
-    with Cluster(3, flags=[*SMALL, "--wait-for-peers"]) as cluster:
+def test_empty_nodes_found_nothing_beside_a_silent_survivor_and_tell_everybody_why():
+    with Cluster(3, flags=SMALL) as cluster:
         cluster.start()
+        begun(cluster)
+        put(cluster[2], "paid", "yes")
+        catches_up(cluster[2])
         cluster[2].kill()
         wipe(cluster[0], cluster[1])
-        notice = "waiting for an answer from node-2, because wait-for-peers is set"
-        earlier = cluster[0].log().count(notice)
         for node in cluster[:2]:
+            cluster.write(f"{node.name}.log", "")
             node.start(wait=False)
-        says(cluster[0], notice, earlier + 1)
+        whom, how = "an answer from node-2, which may", "start node-0 with --no-wait-for-peers"
+        sqs = {"X-Amz-Target": "AmazonSQS.ListQueues", "Content-Type": "application/x-amz-json-1.0"}
         for node in cluster[:2]:
-            same(eventually(f"{node.name} answers", lambda: node.http("GET", "/readyz").status), 503)
+            says(node, whom)
+            answers = [node.http("GET", "/readyz"), node.http("GET", "/v1/cache/paid"),
+                       node.http("POST", "/", "{}", sqs)]
+            same([answer.status for answer in answers], [503] * 3)
+            refusal = eventually("the port is open", node.resp)("GET", "paid")
+            assert refusal.startswith("LOADING"), refusal
+            health = run(node.binary, "health", "--ready", "--endpoint", node.endpoint,
+                         "--http", f"{HOST}:{node.http_port}", status=1).stdout
+            for text in node.log(), refusal, health, *(answer.text for answer in answers):
+                assert whom in text and how in text, text
+        cluster[2].start(wait=False)
+        for node in cluster[:2]:
+            says(node, "its cluster to take it in")
+            node.kill()
+            node.flags = ["--accept-data-loss"]
+            node.start(wait=False)
+        has(cluster[0], "paid", "yes")
+
+
+def test_a_late_founder_ends_the_wait_and_only_the_administrator_learns_of_it():
+    with Cluster(2, flags=SMALL) as cluster:
+        cluster.use_admin_token()
+        first, late = cluster
+        first.start(wait=False)
+        says(first, "an answer from node-1")
+        assert "node-1" in first.http("GET", "/readyz").text
+        assert "node-1" not in first.http("GET", "/readyz", token=None).text
+        same(eventually("the port is open", lambda: first.resp(token=None))("PING"), "LOADING this node is starting")
+        late.start()
+        put(first, "paid", "yes")
 
 
 def test_a_second_cluster_of_the_same_names_stops_when_it_meets_the_first():
@@ -183,6 +216,7 @@ def test_a_second_cluster_of_the_same_names_stops_when_it_meets_the_first():
         cluster.start()
         cluster[2].kill()
         wipe(cluster[0], cluster[1])
+        cluster[0].flags = ["--no-wait-for-peers"]
         for node in cluster[:2]:
             node.start(wait=False)
         put(cluster[0], "second", "cluster")
@@ -203,6 +237,7 @@ def test_an_emptied_first_node_that_is_up_early_joins_the_others():
         for node in cluster[1:]:
             node.stop()
         wipe(cluster[0])
+        cluster[0].flags = ["--no-wait-for-peers"]
         cluster[0].start(wait=False)
         says(cluster[0], "the node started", 2)
         for node in cluster[1:]:

@@ -172,7 +172,7 @@ def test_a_survivor_replaces_a_lost_majority_and_no_other_data_gets_in(cluster):
     for node in cluster[:2]:
         shutil.rmtree(node.data)
         restore_node(node, path, "--time", moment)
-    # Until a majority runs, nobody can fill an empty node, and the first node would found an empty cluster.
+    # Until a majority runs, nobody can fill an empty node.
     cluster.write("node-1.log", "")
     cluster[1].start(wait=False)
     logged(cluster[1], "the node started")

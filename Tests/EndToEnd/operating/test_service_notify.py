@@ -80,6 +80,7 @@ def start(nodes, managers):
 
 
 def test_a_node_that_cannot_open_a_port_never_reports_that_it_has_started(cluster, managers):
+    cluster[0].flags.append("--no-wait-for-peers")
     with socket.create_server(("127.0.0.1", cluster[0].port)):
         cluster[0].start(wait=False)
         same(cluster[0].process.wait(DEADLINE), 1)
@@ -95,8 +96,12 @@ def test_neither_the_start_nor_the_watchdog_waits_for_the_first_node_or_a_quorum
     cluster[1].stop()
     cluster[0].start(wait=False)
     first.expect("READY=1")
-    same(cluster[0].resp()("PING"), "PONG")
+    first.expect("start node-0 with --no-wait-for-peers")
+    cluster[0].stop()
+    cluster[0].flags.append("--no-wait-for-peers")
+    cluster[0].start(wait=False)
     first.expect("STATUS=node-0 reaches 1 of 3 nodes and is not ready, because shard 0 has no leader.")
+    same(cluster[0].resp()("PING"), "PONG")
     first.expect("WATCHDOG=1", times=3)
     start(cluster[1:], managers)
 

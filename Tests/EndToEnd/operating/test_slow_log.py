@@ -157,4 +157,5 @@ def test_the_line_in_the_log_names_the_trace(cluster):
 
     with faults_for_a_while(cluster, "all", sync_ms=120):
         line = eventually("the trace is logged", traced)[0]
-    same([line[field] for field in ("command", "name", "span_id")], ["PUT /v1/cache/{key}", "traced", SPAN])
+    same([line[field] for field in ("command", "span_id")], ["PUT /v1/cache/{key}", SPAN])
+    same([each["name"] for each in entries(cluster[1]) if each["id"] == int(line["slow_log_id"])], ["traced"])

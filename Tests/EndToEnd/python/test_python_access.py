@@ -37,7 +37,8 @@ def test_the_variables_of_the_command_line_lead_to_a_node_that_serves(cluster, c
 
     token = cluster[0].create_token(f"p{name}", f"write lock:default/{name}")
     for key, value in {"ENDPOINTS": ", ".join(node.endpoint for node in reversed(cluster)), "TLS": "Required",
-                       "TLS_CA": saved("ca", open(cluster.ca).read()), "AUTH_TOKEN_FILE": saved("t", token)}.items():
+                       "TLS_CA": saved("ca", open(cluster.ca).read()),
+                       "AUTH_TOKEN_FILE": saved("t", f"# The shop's token\n{token}")}.items():
         monkeypatch.setenv(f"SYNCLINE_{key}", value)
     with connect().lock(name) as grant:
         assert grant.session.endswith(f"~p{name}")

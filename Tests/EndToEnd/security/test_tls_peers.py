@@ -43,6 +43,7 @@ def hello(cluster, authority):
         while hello[4] != 1:
             with server.accept()[0] as connection:
                 hello = connection.recv(4096)
+    first.flags.append("--no-wait-for-peers")
     first.start(wait=False)
     second.start()
     third.flags = with_tls

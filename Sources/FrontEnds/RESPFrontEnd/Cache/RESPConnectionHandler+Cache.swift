@@ -119,7 +119,7 @@ extension RESPConnectionHandler {
         switch (result, shape) {
         case (_, .catalogued(let id)): write(.cache(result), as: id.operations[0])
         case (.transacted(let done), _): return write(done.results[0], shape)
-        case (.scripted(.error(let line)), _): writeError(line)
+        case (.scripted(.error(let line)), _): writeScriptError(line)
         case (.scripted(let reply), _): writer.write(reply)
         default: services.encoder.write(result, shape, to: &writer).map(writeError)
         }

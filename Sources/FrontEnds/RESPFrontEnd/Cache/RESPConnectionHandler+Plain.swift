@@ -191,7 +191,7 @@ extension RESPConnectionHandler {
             let (reply, calls, lookups) = cache?.runOnLines(script, by: host)
         else { return false }
         let start = writer.buffer.writerIndex
-        if case .error(let line) = reply { writeError(line) } else { writer.write(reply) }
+        if case .error(let line) = reply { writeScriptError(line) } else { writer.write(reply) }
         gate.meter?.spend(operations: calls)
         tally.lookups.add(lookups)
         finishWithoutSlot(id, writtenFrom: start)

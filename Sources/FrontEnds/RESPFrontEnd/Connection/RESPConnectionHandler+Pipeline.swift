@@ -109,9 +109,14 @@ extension RESPConnectionHandler {
         services.logger.warning("a request is beyond a limit", metadata: ["error": "\(line)", "count": "\(count)"])
     }
 
-    func writeError(_ line: String) {
+    func writeError(_ line: String) { writeError(line, loggedAs: line) }
+
+    /// A script can word its own errors, and may name a key in them.
+    func writeScriptError(_ line: String) { writeError(line, loggedAs: "LIMIT a script has ended with such an error") }
+
+    private func writeError(_ line: String, loggedAs logged: String) {
         writer.error(line)
-        if line.hasPrefix("LIMIT ") { logRefusal(line) }
+        if line.hasPrefix("LIMIT ") { logRefusal(logged) }
         services.observer.errorReplied(
             .resp,
             code: line.split(separator: " ", maxSplits: 1).first.map(String.init) ?? "ERR"

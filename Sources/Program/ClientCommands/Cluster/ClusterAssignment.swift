@@ -46,7 +46,7 @@ enum ClusterAssignment {
     private static func allowed(_ option: ClusterOption) -> String {
         switch option {
         case .moves: "on or off"
-        case .keyShards: "auto or a number of shards"
+        case .keyShards: "auto or a number of shards, at least 1"
         default: "between \(text(option.range.lowerBound, option)) and \(text(option.range.upperBound, option))"
         }
     }
@@ -57,7 +57,8 @@ enum ClusterAssignment {
 
     private static func value(_ text: String, of option: ClusterOption) -> UInt64? {
         if option == .moves { return ["on": 1, "off": 0][text] }
-        if option == .keyShards, text == "auto" { return 0 }
+        // The cluster keeps `auto` as 0, which nobody who types 0 can be expected to know.
+        if option == .keyShards { return text == "auto" ? 0 : UInt64(text).flatMap { $0 > 0 ? $0 : nil } }
         let digits = text.prefix { $0.isASCII && $0.isNumber }
         let word = text.dropFirst(digits.count).lowercased()
         guard let number = UInt64(digits), let unit = units(of: option).first(where: { $0.name.lowercased() == word })

@@ -17,6 +17,7 @@ struct DevPassword {
         guard !text.isEmpty else { return nil }
         secret = Secret(text)
         // The nodes read it from a file, of which they take each line without the blanks around it.
+        guard !secret.isComment else { throw ValidationError("--password must not begin with #") }
         guard secret.lines == [secret] else {
             throw ValidationError("--password must be one line that neither begins nor ends with a blank")
         }

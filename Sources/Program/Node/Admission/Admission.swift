@@ -59,10 +59,10 @@ struct Admission: Sendable {
     /// Nodes that wait for each other answer on their peer ports meanwhile.
     private func discover(_ directory: EmptyDirectory, _ notice: WaitingNotice) async throws -> FirstIdentity? {
         var discovery = ClusterDiscovery(settings: settings, survey: survey, notice: notice)
-        guard settings.waitsForPeers else { return try await discovery.run() }
+        guard !survey.peers.isEmpty else { return try await discovery.run() }
         let own = Joiner(self, directory, notice: notice, mayFound: false).own
         return try await BootstrapListener(own: own, directory: directory, log: log).listen(self) {
-            try await discovery.run()
+            try await WaitingClientPort(admission: self, httpPort: notice.httpPort).listen { try await discovery.run() }
         }
     }
 

@@ -38,12 +38,24 @@ struct ClusterDiscovery {
             if decides, silent.isEmpty || !settings.waitsForPeers {
                 return FirstIdentity(settings, clusterID: settings.clusterID, restoreID: nil)
             }
-            let awaited =
-                decides
-                ? "an answer from \(silent.joined(separator: ", ")), because wait-for-peers is set"
-                : "the cluster's first node, \(first.name) at \(HostPort.text(first.host, first.port)), to start"
-            try notice.waits(for: awaited, details: probeResults.compactMap(\.silence))
+            try notice.waits(for: awaited(silent), details: probeResults.compactMap(\.silence))
             try await Task.sleep(for: .milliseconds(100))
         }
+    }
+
+    /// Completes "the node waits for", and says how to go on without them.
+    private func awaited(_ silent: [String]) -> String {
+        let first = settings.firstMembers[0]
+        if settings.acceptDataLoss, settings.clusterID == nil {
+            return "a member of its cluster to answer; if no node has data, start them without accept-data-loss"
+        }
+        if settings.clusterID == nil, silent.contains(first.name) {
+            return "the cluster's first node, \(first.name) at \(HostPort.text(first.host, first.port)), to start; "
+                + "to create a new cluster without it, remove it from peers on every node"
+        }
+        guard !silent.isEmpty else { return "\(first.name) to create the cluster; its log says what it waits for" }
+        let founder = settings.clusterID == nil ? first.name : "this node"
+        return "an answer from \(silent.joined(separator: ", ")), which may have the cluster's data; "
+            + "to create a new, empty cluster anyway, start \(founder) with --no-wait-for-peers"
     }
 }

@@ -18,7 +18,8 @@ extension AdmissionStep.Obstacle {
             return "a higher bootstrap-expect, because \(count) empty nodes could found two clusters of \(quorum); "
                 + "start them with --bootstrap-expect \(count / 2 + 1)"
         case .silence:
-            return "an answer from \(Self.list(probeResults.filter { $0.answer == .silent }))"
+            return "an answer from \(Self.list(probeResults.filter { $0.answer == .silent })), which may have the "
+                + "cluster's data; to create a new, empty cluster anyway, remove those addresses from seeds"
         case .tooFew(let count):
             return "\(quorum) empty nodes to found a cluster with, and has found \(count), including itself"
         case .sameName(let name):

@@ -8,7 +8,7 @@ import SynclineSettings
 struct WaitingNotice {
     private static let repetition = Duration.seconds(10)
 
-    private let httpPort: HTTPPort?
+    let httpPort: HTTPPort?
     private let log: Logger
     /// A command gives up at this time. A node waits for ever.
     private let deadline: ContinuousClock.Instant?

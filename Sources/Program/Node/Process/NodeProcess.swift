@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import SynclineEngine
 import SynclineHTTPFrontEnd
+import SynclineHTTPServer
 import SynclinePorts
 import SynclinePrimitives
 import SynclineSQSFrontEnd
@@ -59,6 +60,7 @@ package struct NodeProcess: Sendable {
             logger: logger,
             interceptor: sqs
         )
+        sqs.explainStart { [weak httpPort] in httpPort?.publicReason }
         // HTTP never shares a thread with shards, so that health checks are answered while those are busy.
         let httpGroup = MultiThreadedEventLoopGroup(numberOfThreads: max(1, settings.ioThreads))
         try await NodeStartError.naming("http-port", settings.host, settings.httpPort) {
@@ -120,7 +122,15 @@ extension HTTPConfiguration {
         self.init(host: settings.host, port: settings.httpPort)
         maximumConnections = descriptors.httpConnections
         nodeName = settings.nodeID
-        explainsStart = settings.auth != .required
+        browserNames = BrowserNames(
+            own: settings.ownNames,
+            listed: settings.httpNames,
+            proxies: settings.trustedProxies
+        )
+        if settings.auth == .required {
+            browserNames = nil
+            startReaders = (settings.adminToken?.value.lines ?? []).map { Cryptography.sha256(Array($0.revealed.utf8)) }
+        }
         sessionTTL = settings.sessionTTL.milliseconds
     }
 }

@@ -115,8 +115,8 @@ private final class Batch {
 }
 
 extension BackingStoreError {
-    /// A reply of a type or form that the command does not have.
+    /// A reply of a type or form that the command does not have. It is not quoted, because it may be a key or a value.
     static func unexpected(_ reply: RESPValue) -> BackingStoreError {
-        .refused(text: "Redis sent an unexpected answer" + (reply.string.map { ": \($0.prefix(200))" } ?? ""))
+        .refused(text: "Redis sent an unexpected answer" + (reply.string.map { " of \($0.utf8.count) bytes" } ?? ""))
     }
 }

@@ -78,9 +78,7 @@ extension ShardBackingStore {
         if isQuarantined {
             owner.log.error(
                 "Redis refuses a value; it is kept and retried from time to time",
-                metadata: [
-                    "shard": "\(shard.rawValue)", "key": "\(write.key)", "reason": "\(queue.reason(write.key) ?? "")",
-                ]
+                metadata: ["shard": "\(shard.rawValue)", "reason": "\(queue.reason(write.key) ?? "")"]
             )
         }
         if case .failure(let error)? = result {

@@ -88,6 +88,11 @@ extension Permission {
         Permission(verb, service, Array(name.prefix(Grant.maxBytes)), extent, database: database)
     }
 
-    /// The permission without its verb: `queue:orders`.
-    fileprivate var object: String { String(shortened.description.drop { $0 != " " }.dropFirst()) }
+    /// The permission without its verb, for the log: `queue:orders`. A key may hold a session's id, and so may a
+    /// channel, which is named after a key in keyspace events.
+    fileprivate var object: String {
+        let isHidden = (service == .cache || service == .channel) && !name.isEmpty
+        let shown = isHidden ? Permission(verb, service, Array("(hidden)".utf8), extent, database: database) : shortened
+        return String(shown.description.drop { $0 != " " }.dropFirst())
+    }
 }

@@ -61,8 +61,9 @@ package final class SlowLog: Sendable {
         }
         guard let count = throttle.pass() else { return }
         let whole = entry.whole
+        // A name may hold a session's id, and more people read the node's log than the slow log.
         let fields: [String: String?] = [
-            "command": command, "detail": whole.detail, "name": whole.names.first,
+            "command": command, "detail": whole.detail, "slow_log_id": "\(whole.id)",
             "duration_us": "\(whole.microseconds)",
             LogKeys.address: whole.address, "principal": whole.principal, "trace_id": whole.traceID,
             "span_id": whole.spanID, LogKeys.count: "\(count)",

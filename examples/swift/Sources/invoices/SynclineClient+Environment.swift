@@ -21,7 +21,10 @@ extension SynclineClient {
         configuration.tls = environment["SYNCLINE_TLS_CA"].map { .authorities(file: $0) }
         if let path = environment["SYNCLINE_AUTH_TOKEN_FILE"] {
             // The file is read for each connection, so the token can be rotated without a restart.
-            configuration.token = { String(try String(contentsOfFile: path, encoding: .utf8).prefix { !$0.isNewline }) }
+            configuration.token = {
+                let lines = try String(contentsOfFile: path, encoding: .utf8).split(whereSeparator: \.isNewline)
+                return String(lines.first { !$0.hasPrefix("#") } ?? "")
+            }
         }
         self.init(endpoints: endpoints, configuration: configuration)
     }

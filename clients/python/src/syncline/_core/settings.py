@@ -115,6 +115,7 @@ class Settings:
             except (OSError, ValueError):
                 # The path is not shown, because it may be the token itself, given in the wrong place.
                 raise AccessError("The file that SYNCLINE_AUTH_TOKEN_FILE names cannot be read as text.") from None
+            text = "\n".join(line for line in text.splitlines() if not line.lstrip().startswith("#"))
         else:
             return None
         if not text.strip():
