@@ -141,6 +141,21 @@ struct TransactionStateTests {
         #expect([1, 1_021].map { both.fitsEntries(of: .largest, in: KeyLayout(slots: $0)) } == [false, true])
     }
 
+    @Test("one collection of any size can get another name")
+    func wholeCollection() {
+        var list = CollectionValue(.list)
+        let push = CollectionOperation(
+            .list,
+            .push([[UInt8](repeating: 7, count: 4 << 20)], atHead: false, creates: true)
+        )
+        let edits = push.evaluate(on: nil).edits
+        while list.bytes <= TransactionLimits.bytes { for edit in edits { list.apply(edit) } }
+        let whole = CacheOperation.setCollection(list, expiry: .never)
+        #expect(whole.validateInPieces(key: a) == nil)
+        #expect(CacheTransaction([TransactionStep(a, [whole]), TransactionStep(b, [.delete])]).validate() == nil)
+        #expect(CacheTransaction([TransactionStep(a, [whole]), TransactionStep(b, [whole])]).validate() == .tooLarge)
+    }
+
     @Test("pieces count from their finish on, one by one, and as the first finish says", arguments: [true, false])
     func pieces(isCommitted: Bool) throws {
         var shard = Shard()

@@ -43,6 +43,8 @@ extension CacheOperation {
     package func validateInPieces(key: CacheKey) -> CacheRefusal? {
         let refusal = validate(key: key)
         guard refusal == .operationTooLong else { return refusal }
+        // The limit of a collection holds for it, so that each can be renamed.
+        if case .setCollection = self { return nil }
         return furtherMembers < TransactionLimits.members && argumentBytes <= TransactionLimits.bytes ? nil : refusal
     }
 

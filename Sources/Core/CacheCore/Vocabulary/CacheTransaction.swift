@@ -35,6 +35,7 @@ package struct CacheTransaction: Sendable, Equatable {
         var operations = 0
         var members = 0
         var bytes = 0
+        var largestCollection = 0
         for step in steps {
             guard !step.key.isTooLong else { return .keyTooLong }
             guard step.hasValidArguments else { return .tooLarge }
@@ -43,8 +44,11 @@ package struct CacheTransaction: Sendable, Equatable {
                 if operation.isOfCollection { members += 1 + operation.furtherMembers }
                 let arguments = operation.arguments
                 bytes += arguments.value + arguments.compared
+                if case .setCollection = operation { largestCollection = max(largestCollection, arguments.value) }
             }
         }
+        // One whole collection does not count, so that each can be renamed.
+        bytes -= largestCollection
         guard members <= TransactionLimits.members else { return .tooManyMembers }
         guard operations <= TransactionLimits.operations, bytes <= TransactionLimits.bytes else { return .tooLarge }
         return steps.map(\.key).distinct.count < steps.count ? .repeatedKey : nil

@@ -86,7 +86,7 @@ final class LoneAttempt {
 
     private var excess: Problem? {
         guard runner.overlay.lines.count <= maxKeys else { return .tooLargeTransaction }
-        return heldBytes > maxBytes ? .tooManyValues : nil
+        return heldBytes - runner.overlay.renamedBytes > maxBytes ? .tooManyValues : nil
     }
 
     private func perform() {

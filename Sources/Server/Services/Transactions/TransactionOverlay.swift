@@ -14,6 +14,8 @@ package struct TransactionOverlay {
     private(set) var lines: [Line] = []
     /// The bytes of the values that were read and of those that were changed.
     private(set) var bytes = 0
+    /// Those among them of the largest collection that has got another name, which may exceed every other limit.
+    private(set) var renamedBytes = 0
     private var touchedBytes = 0
     /// Whether the request that is being performed keeps its keys from eviction.
     private var isUse = false
@@ -303,13 +305,14 @@ package struct TransactionOverlay {
         var operation = CacheOperation.set(value: value, expiry: expiry, condition: .always, wantsOld: false)
         guard move.replacesTarget || look(move.target).value == nil else { return .written(.notDone, version: .zero) }
         if let collection = source.collection {
-            guard collection.bytes <= TransactionLimits.bytes else {
+            guard collection.bytes <= TransactionLimits.bytes || !move.keepsSource else {
                 return .failed(Problem(CacheRefusal.operationTooLong))
             }
             let place = touch(move.source)
             _ = consultations.settle(nil, of: move.source, in: &lines[place].draft)
             guard let whole = lines[place].draft.current.collection, !whole.isStub else { return .failed(.unanswered) }
             operation = .setCollection(whole.value, expiry: expiry)
+            if !move.keepsSource { renamedBytes = max(renamedBytes, whole.value.bytes) }
         }
         let wasAdding = beginsByAdding
         let written = write(move.target, operation)
