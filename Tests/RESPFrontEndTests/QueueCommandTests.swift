@@ -356,6 +356,6 @@ struct QueueCommandTests {
         let docs = try talk.ask("COMMAND", "DOCS", "queue.publish")["queue.publish"]
         #expect(docs?["group"]?.string == "queue")
         #expect(docs?["arguments"]?.elements?.contains { $0["token"]?.string == "KEY" } == true)
-        #expect(CommandTable.shared.commands.count { $0.family == .queue } == 25)
+        #expect(CommandTable.shared.commands.count { $0.family == .queue } == 28)
     }
 }

@@ -23,7 +23,7 @@ package enum Catalogue {
         Section("locks", .lock, LockOperations.locks),
         Section("semaphores", .semaphore, LockOperations.semaphores),
         Section("elections", .election, LockOperations.elections),
-        Section("queues", .queue, QueueOperations.all),
+        Section("queues", .queue, QueueOperations.all + QueueRestoreOperations.all),
         Section("messages", .queue, PublishOperations.all + MessageOperations.all + SettleOperations.all),
         Section("consumers", .queue, ConsumerOperations.all),
         Section("cache", .cache, CacheOperations.values + TransactionOperations.all + CacheOperations.administration),

@@ -101,7 +101,14 @@ public struct Queue: Sendable {
     }
 
     private func publishCommand(_ message: OutgoingMessage, _ number: UInt64) -> Command {
-        var command = Command("QUEUE.PUBLISH", name)
+        var command = self.command("QUEUE.PUBLISH", storing: message)
+        command.append(fence: message.lock)
+        command.append("PRODUCER", client.identity.producer, "SEQUENCE", "\(number)")
+        return command
+    }
+
+    func command(_ verb: String, storing message: OutgoingMessage) -> Command {
+        var command = Command(verb, name)
         command.append(bytes: message.body)
         if let key = message.key { command.append("KEY", key) }
         switch message.schedule {
@@ -117,8 +124,6 @@ public struct Queue: Sendable {
             command.append(bytes: header.value)
         }
         if let tenant = message.tenant { command.append("TENANT", tenant) }
-        command.append(fence: message.lock)
-        command.append("PRODUCER", client.identity.producer, "SEQUENCE", "\(number)")
         return command
     }
 

@@ -113,7 +113,7 @@ extension Reply {
         )
     }
 
-    private static func headers(_ value: RESPValue?) -> [QueueHeader] {
+    static func headers(_ value: RESPValue?) -> [QueueHeader] {
         (value?.pairs ?? []).compactMap { pair in
             guard let name = pair.key.string, let value = bytes(pair.value) else { return nil }
             return QueueHeader(name: name, value: value)

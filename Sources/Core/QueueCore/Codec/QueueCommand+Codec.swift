@@ -4,6 +4,7 @@ package import SynclinePrimitives
 extension QueueCommand: ByteCodable {
     static let publishTag: UInt8 = 4
     static let transferTag: UInt8 = 22
+    static let restoreTag: UInt8 = 27
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
@@ -33,6 +34,7 @@ extension QueueCommand: ByteCodable {
         case .transfer(let transfer): writer.put(Byte(Self.transferTag), transfer)
         case .endTransfer(let name, let ticket, let taken): writer.put(Byte(23), name, ticket, taken)
         case .aimTransfer(let name, let ticket, let lanes): writer.put(Byte(26), name, ticket, lanes)
+        case .restoreLetters(let restore): writer.put(Byte(Self.restoreTag), restore)
         }
     }
 
@@ -70,6 +72,7 @@ extension QueueCommand: ByteCodable {
             redrive.terms = try MoveTerms(decoding: &reader)
             self = .redrive(redrive)
         case 26: self = try .aimTransfer(reader.read(), ticket: reader.read(), lanes: reader.read())
+        case Self.restoreTag: self = try .restoreLetters(reader.read())
         case let tag: throw .unknownTag(what: "queue command", value: UInt64(tag))
         }
     }

@@ -34,7 +34,9 @@ package struct StoredMessages: Sendable {
     package init(_ command: ByteReader) throws(DecodingError) {
         reader = command
         let tag = try reader.u8()
-        guard tag == QueueCommand.publishTag || tag == QueueCommand.transferTag else { return }
+        guard tag == QueueCommand.publishTag || tag == QueueCommand.transferTag || tag == QueueCommand.restoreTag else {
+            return
+        }
         _ = try Publish.decodeHead(&reader)
         count = try reader.count(limit: MessageID.perEntry, "messages")
     }

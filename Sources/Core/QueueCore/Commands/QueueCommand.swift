@@ -286,6 +286,7 @@ package enum QueueCommand: Sendable, Equatable {
     case endTransfer(Name, ticket: LogIndex, taken: UInt64)
     /// The queue to which the lane's transfer goes has this many lanes.
     case aimTransfer(Name, ticket: LogIndex, lanes: UInt64)
+    indirect case restoreLetters(LetterRestore)
     // Proposed by a leader about itself; `term` is its term, and the command does nothing in an entry of another term.
     /// Whatever the entry's stamp has made due is carried out, up to a bound; `QueueState.nextDue` tells of the rest.
     case tick(term: Term)
@@ -332,6 +333,7 @@ extension QueueCommand {
             lane
         case .publish(let publish): publish.queue
         case .transfer(let transfer): transfer.publish.queue
+        case .restoreLetters(let restore): restore.publish.queue
         case .receive(let receive): receive.queue
         case .settle(let settle): settle.queue
         case .redrive(let redrive): redrive.queue
@@ -342,6 +344,7 @@ extension QueueCommand {
     /// The first rules that know the command.
     package var rules: RuleSet {
         switch self {
+        case .restoreLetters: .eleventh
         case .aimTransfer: .eighth
         case .receive(let receive) where receive.terms != nil: .eighth
         case .redrive(let redrive) where redrive.terms != nil: .eighth
@@ -363,7 +366,7 @@ extension QueueCommand {
     /// what consumers need to get there.
     package var needsRoom: Bool {
         switch self {
-        case .declare, .update, .publish, .redrive, .create, .amend, .provide, .transfer: true
+        case .declare, .update, .publish, .redrive, .create, .amend, .provide, .transfer, .restoreLetters: true
         case .receive, .openConsumer, .delete, .settle, .closeConsumer, .resumeConsumer, .cancelMessage, .purge, .pause,
             .resume, .cancelRedrive, .cancelWait, .tick, .expireConsumer, .endTransfer, .aimTransfer:
             false

@@ -69,7 +69,7 @@ extension QueueState {
         return check(name) == nil ? name : nil
     }
 
-    private mutating func boundDead(_ queue: Slot, into effects: inout QueueEffects) {
+    mutating func boundDead(_ queue: Slot, into effects: inout QueueEffects) {
         while queues[queue].depth.dead > UInt64(limits.deadPerQueue + (queues[queue].transfer?.letters.count ?? 0)) {
             var dead = queues[queue].firstDead
             // Ready dead letters of other queues are in the list too, and are not meant.

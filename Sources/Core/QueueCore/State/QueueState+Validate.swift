@@ -26,6 +26,7 @@ extension QueueState {
         case .amend(let name, let amendment): check(name) ?? check(amendment)
         case .provide(let name): check(name)
         case .transfer(let transfer): check(transfer)
+        case .restoreLetters(let restore): check(restore, by: rules)
         case .cancelWait, .tick, .endTransfer, .aimTransfer, .expireConsumer: nil
         }
     }
@@ -146,7 +147,7 @@ extension QueueState {
         }
     }
 
-    private func check(reason: String) -> QueueError? {
+    func check(reason: String) -> QueueError? {
         reason.utf8.count <= QueueLimits.reasonBytes
             ? nil : .invalid("a reason may have at most \(QueueLimits.reasonBytes) bytes")
     }

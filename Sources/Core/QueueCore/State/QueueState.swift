@@ -122,6 +122,7 @@ package struct QueueState: Sendable {
         if let refusal = validate(command) {
             if case .publish(let publish) = command { dropBodies(publish, context, into: &effects) }
             if case .transfer(let transfer) = command { dropBodies(transfer.publish, context, into: &effects) }
+            if case .restoreLetters(let restore) = command { dropBodies(restore.publish, context, into: &effects) }
             respond(.refused(refusal), context, into: &effects)
         } else {
             carryOut(command, context, into: &effects)
@@ -180,6 +181,7 @@ package struct QueueState: Sendable {
             respond(amend(name, change, context, into: &effects), context, into: &effects)
         case .provide(let name): respond(provide(name, context, into: &effects), context, into: &effects)
         case .transfer(let transfer): accept(transfer, context, into: &effects)
+        case .restoreLetters(let restore): self.restore(restore, context, into: &effects)
         case .endTransfer(let name, let ticket, let taken):
             endTransfer(name, ticket, taken: taken, context, into: &effects)
         case .aimTransfer(let name, let ticket, let lanes):

@@ -122,6 +122,8 @@ extension Replica {
 
     private mutating func lackOfRules(for command: ShardCommand) -> String? {
         switch command {
+        case .queue(.restoreLetters) where nextRules < .eleventh:
+            "the shard takes restored dead letters once all its nodes are upgraded"
         case .queue(let change) where change.rules > nextRules:
             nextRules < .sixth ? Self.olderRules : Response.beforeEighthRules
         case .cache(.slot) where nextRules < .tenth: "the shard takes keys once all its nodes are upgraded"

@@ -28,7 +28,7 @@ package enum PublishOperations {
         .means("The deduplication id. A second message with it is not stored within the queue's deduplication window.")
     private static let headers = Field("HEADER k v", json: "headers", .headers).or([])
         .means("The message's headers: up to \(QueueLimits.headers), of \(QueueLimits.headerBytes) bytes in all.")
-    private static let parts: [any AnyField] = [body, base64, key, delay, moment, priority, ttl, tenant, id, headers]
+    static let parts: [any AnyField] = [body, base64, key, delay, moment, priority, ttl, tenant, id, headers]
 
     private static let batch = 1...MessageID.perEntry
     private static let messages = Field("messages", FieldType.group("PublishMessage", parts, message).list(batch))
@@ -102,7 +102,7 @@ package enum PublishOperations {
         return .publish(publish)
     }
 
-    private static func message(_ given: Arguments) throws -> PublishMessage {
+    static func message(_ given: Arguments) throws -> PublishMessage {
         let wait = try given[moment] ?? given[delay]
         return try PublishMessage(
             body: given[base64] ?? given[body],

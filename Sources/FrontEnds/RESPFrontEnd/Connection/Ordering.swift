@@ -75,6 +75,7 @@ struct Ordering: Equatable {
             mayWait = receive.waitMilliseconds > 0
             bytes = Int(clamping: receive.maxBytes)
         case .settle: kind = .consume
+        case .restoreLetter: kind = .publish
         case .stats, .list, .describe, .listUsable, .moveTasks, .consumer, .renewConsumer: kind = .queueRead
         case .peek, .message, .find:
             kind = .queueRead

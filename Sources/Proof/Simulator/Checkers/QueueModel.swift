@@ -233,6 +233,7 @@ struct QueueModel {
             resolveRedrives(step, state, &violations)
         case .aimTransfer(let name, _, _): noteAim(of: name, state)
         case .receive, .cancelWait: break
+        case .restoreLetters: invariantFailure("no simulated client restores a backup")
         }
     }
 

@@ -122,6 +122,9 @@ extension QueueOperation {
             return direct(name, to: settings.deadLetter, .write, .admin)
         case .redrive(let redrive), .redriveMessage(let redrive, _):
             return direct(redrive.queue, to: redrive.target, .write)
+        // A redrive needs no grant for a letter's origin.
+        case .restoreLetter(let restore):
+            return direct(restore.publish.queue, to: restore.letter.originQueue, .write)
         case .delete(let name), .cancel(let name, _), .purge(let name), .pause(let name, _), .resume(let name, _),
             .cancelRedrive(let name), .moveTasks(let name):
             return [.queue(.admin, name)]

@@ -34,6 +34,8 @@ package enum QueueOperation: Sendable {
     case resume(Name, QueueSide)
     case redrive(Redrive)
     indirect case redriveMessage(Redrive, QueueMessageID)
+    /// Publishes one message as a dead letter, into a queue that exists.
+    indirect case restoreLetter(LetterRestore)
     case cancelRedrive(Name)
     case moveTasks(Name)
     case stats(Name)

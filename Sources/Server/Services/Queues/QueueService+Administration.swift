@@ -332,6 +332,25 @@ extension QueueService {
 
     // MARK: One message
 
+    /// The key or the id chooses the lane, as for a publish, so that a repetition is recognised.
+    func restore(_ letter: LetterRestore, _ timeout: Interval?, _ completion: @escaping Completion) {
+        look(at: letter.publish.queue, timeout, completion) { view in
+            let map = LaneMap(queue: view.name, lanes: Int(clamping: view.settings.lanes))
+            let name = letter.publish.messages.flatMap { [$0.key, $0.dedup] }.first { $0.byteCount > 0 }
+            let lane = name.map(map.lane(forKey:)) ?? map.lane(forTurn: self.nextTurn())
+            var routed = letter
+            routed.publish.queue = map.name(of: lane)
+            routed.publish.lanes = view.settings.lanes
+            if letter.letter.originQueue == view.name { routed.letter.origin = routed.publish.queue }
+            self.port.submit(.queue(.restoreLetters(routed)), timeout: timeout) { response in
+                guard case .published(let ids) = response.queueResponse else {
+                    return completion(.failed(response.ofQueue))
+                }
+                completion(.published(ids.map { PublishedMessage($0, lane: lane) }))
+            }
+        }
+    }
+
     func cancel(_ name: Name, _ id: QueueMessageID, _ timeout: Interval?, _ completion: @escaping Completion) {
         look(at: name, timeout, completion) { view in
             guard UInt64(id.lane) < view.settings.lanes else { return completion(.cancelled(.notFound)) }

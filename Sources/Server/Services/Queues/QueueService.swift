@@ -55,6 +55,7 @@ package final class QueueService {
         case .pause(let name, let side): setPaused(name, timeout, completion) { .pause($0, side) }
         case .resume(let name, let side): setPaused(name, timeout, completion) { .resume($0, side) }
         case .redrive(let redrive): self.redrive(redrive, timeout, completion)
+        case .restoreLetter(let letter): restore(letter, timeout, completion)
         case .cancelRedrive(let name): cancelRedrive(name, timeout, completion)
         case .moveTasks(let name): moveTasks(of: name, timeout, completion)
         case .cancel(let name, let id): cancel(name, id, timeout, completion)
@@ -223,6 +224,7 @@ extension QueueOperation {
         case .receive(let receive): receive.queue
         case .settle(let settle): settle.queue
         case .redrive(let redrive), .redriveMessage(let redrive, _): redrive.queue
+        case .restoreLetter(let letter): letter.publish.queue
         case .list, .listUsable: nil
         }
     }
