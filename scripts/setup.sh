@@ -171,6 +171,10 @@ case ${1:-build} in
         helm_program || skipped "helm is missing, and could not be installed with micromamba."
         command -v actionlint >/dev/null || from_conda_forge .build-tools/actionlint actionlint \
             || skipped "actionlint is missing, and could not be installed with micromamba."
+        from_conda_forge .build-tools/redis-8 redis-server=8 \
+            || skipped "Redis 8 could not be installed with micromamba."
+        from_conda_forge .build-tools/valkey-9 valkey-server=9 \
+            || skipped "Valkey 9 could not be installed with micromamba."
         release_tools
         prometheus_programs || skipped "prometheus and promtool are missing, and could not be downloaded."
         # Ubuntu has Chromium only as a snap, so the dashboard's test is skipped there unless you install it.

@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
+import contextlib
+import subprocess
+import tempfile
+
 import pytest
 
-from harness import Client, Cluster
+from harness import HOST, Client, Cluster, eventually, free_port, replace, spawn
 from support.certificates import settled
 from support.imports import target
 from support.redis_server import redis_server
@@ -29,6 +33,20 @@ def real(tmp_path):
     """A connection to an empty Redis."""
     with redis_server(tmp_path) as (port, _):
         yield Client(port)
+
+
+@pytest.fixture
+def start(tmp_path):
+    """Starts a Redis with these lines in a file of settings, which a Sentinel needs, and returns a connection."""
+    def started(*lines, flags=(), program="redis-server"):
+        folder, port = tempfile.mkdtemp(dir=tmp_path), free_port()
+        settings = replace(f"{folder}/redis.conf", "\n".join([f"bind {HOST}", f"port {port}", *lines]))
+        process = stack.enter_context(spawn(program, settings, *flags, cwd=folder, stdout=subprocess.DEVNULL))
+        stack.callback(process.kill)
+        return eventually("Redis listens", lambda: Client(port))
+
+    with contextlib.ExitStack() as stack:
+        yield started
 
 
 @pytest.fixture(scope="module")

@@ -1,18 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """`syncline cache export` is the import's mirror."""
 
-from harness import HOST, Client, Cluster, eventually, free_port, run, same
+from harness import HOST, Client, Cluster, eventually, free_port, same
 from support.cache import ask, database, store
 from support.data_types import contents, fill_collections, fill_groups, groups
 from support.growth import begun
-from support.imports import disturbed, imported, port_of, url
+from support.imports import disturbed, exported, imported, port_of, url
 from support.principals import node_with_tokens
 from support.redis_server import redis_server
-
-
-def exported(node, *words, **options):
-    done = run(node.binary, "cache", "export", *words, "--endpoint", node.endpoint, **options)
-    return done.stdout + done.stderr
 
 
 def everything(client):

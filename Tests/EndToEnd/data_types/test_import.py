@@ -13,7 +13,7 @@ from support.growth import begun
 from support.imports import disturbed, imported, port_of, report, target, url
 from support.principals import node_with_tokens
 
-# Lists that are written by a transaction, by RENAME, and in place.
+# Lists that are written by a transaction and by RENAME, and one whose RENAME takes several entries of the log.
 SMALL, LARGE, HUGE = ["job"] * 600, ["job"] * 5_000, ["x" * 14_000] * 600
 
 
@@ -91,6 +91,18 @@ def test_an_interrupted_import_leaves_the_old_value_or_the_new(node, real, membe
     assert ask(node.resp(), "MULTI|LLEN jobs|LPOS jobs old|EXEC")[-1] in ([1, 0], [len(members), None])
     imported(node, url(real))
     same(ask(node.resp(), "KEYS *|LLEN jobs"), [["jobs"], len(members)])
+
+
+@pytest.mark.parametrize("count", [9, pytest.param(280, marks=pytest.mark.deep)])
+def test_a_list_of_any_size_appears_in_one_step(node, real, count):
+    """The larger one is beyond all limits of a transaction."""
+    for _ in range(count):
+        real.must("RPUSH", "jobs", "x" * 2**20)
+    seen = []
+    status, printed = disturbed(node, url(real), b"PERSIST", lambda *_: seen.append(node.resp()("LLEN", "jobs")),
+                                timeout=200)
+    assert status == 0, printed
+    same((seen, ask(node.resp(), "KEYS *|LLEN jobs")), ([0], [["jobs"], count]))
 
 
 def test_a_write_begins_anew_after_a_broken_connection(node, real):

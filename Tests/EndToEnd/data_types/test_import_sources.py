@@ -1,33 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """`syncline cache import` asks what its source is, and copies all of it or refuses it."""
 
-import contextlib
-import subprocess
-import tempfile
-
-import pytest
-
-from harness import HOST, Client, eventually, free_port, replace, same, spawn
+from harness import HOST, eventually, free_port, same
 from support.cache import ask, database, pipeline
 from support.growth import begun
 from support.imports import disturbed, imported, port_of, report, target, url
 from support.principals import node_with_tokens
 
 QUICK_REPLICATION = ["repl-diskless-sync no", "repl-ping-replica-period 1"]
-
-
-@pytest.fixture
-def start(tmp_path):
-    """Starts a Redis with these lines in a file of settings, which a Sentinel needs, and returns a connection."""
-    def started(*lines, flags=()):
-        folder, port = tempfile.mkdtemp(dir=tmp_path), free_port()
-        settings = replace(f"{folder}/redis.conf", "\n".join([f"bind {HOST}", f"port {port}", *lines]))
-        process = stack.enter_context(spawn("redis-server", settings, *flags, cwd=folder, stdout=subprocess.DEVNULL))
-        stack.callback(process.kill)
-        return eventually("Redis listens", lambda: Client(port))
-
-    with contextlib.ExitStack() as stack:
-        yield started
 
 
 def is_refused(node, address, reason):

@@ -19,6 +19,7 @@ from support.imports import disturbed, target
 from support.key_moves import arrived, want
 from support.released_data import BACKUP, CACHE_KEYS, SEALED
 
+OUTCOMES = "created", "replaced", "merged", "kept", "incomplete", "expired", "refused"
 # Values, each with a part of the request by which the restore makes it appear.
 WRITES = [(["SET", "jobs", "old"], b"\r\nSET\r\n"), (["RPUSH", "jobs", "old"], b"MULTI"),
           (["RPUSH", "jobs", *["old"] * 5_000], b"RENAMENX")]
@@ -42,7 +43,7 @@ def file(tmp_path):
 
 
 def counts(report):
-    return {name: report[name] for name in ("created", "replaced", "kept", "expired", "refused") if report[name]}
+    return {name: report[name] for name in OUTCOMES if report[name]}
 
 
 def test_a_flushed_database_returns_and_nothing_else_changes(node, file):
@@ -71,7 +72,8 @@ def test_a_pattern_chooses_keys_and_those_that_exist_stay_unless_they_are_replac
     ask(client, "MSET user:1 old user:2 old page old|SADD user:tags old|SELECT 1|SET user:1 one|SELECT 0")
     backup(node, file)
     ask(client, "FLUSHALL|MSET user:1 new user:tags new user:3 new")
-    same(counts(brought_back(node, "cache", file, "--match", "user:*")), {"created": 1, "kept": 2})
+    same(counts(brought_back(node, "cache", file, "--match", "user:*", status=1)),
+         {"created": 1, "kept": 1, "incomplete": 1})
     same(counts(brought_back(node, "cache", file, "--match", "user:*", "--replace", "--dry-run")), {"replaced": 3})
     same(client("MGET", "user:1", "user:2", "user:tags", "page"), ["new", "old", "new", None])
     report = brought_back(node, "cache", file, "--match", "user:*", "--replace", "--all-databases")
@@ -79,6 +81,88 @@ def test_a_pattern_chooses_keys_and_those_that_exist_stay_unless_they_are_replac
     same(ask(client, "MGET user:1 user:3|SMEMBERS user:tags|SELECT 1|GET user:1"),
          [["old", "new"], ["old"], "OK", "one"])
     assert "no such keys" in brought_back(node, "cache", file, "--match", "usr:*", status=1)["problems"][0]
+
+
+@pytest.mark.parametrize("count", [3, 4_200])
+def test_collections_that_exist_again_are_named_and_can_be_merged(node, file, count):
+    client = node.resp()
+    fill_collections(client, "", count)
+    backup(node, file)
+    ask(client, "FLUSHALL|HSET h m0 newer|SADD s new|ZADD z -1 m0|LPUSH l new|XADD x 2-1 name new|EXPIRE x 9000")
+    before = contents(client)
+    for flags in [], ["--dry-run"]:
+        report = brought_back(node, "cache", file, *flags, status=1)
+        same(sorted(problem[:3] for problem in report["problems"]), ["'h'", "'l'", "'s'", "'x'", "'z'"])
+    same(counts(brought_back(node, "cache", file, "--merge", "--dry-run")), {"merged": 5})
+    assert contents(client) == before
+    for flags, outcome in (["--merge"], "merged"), (["--merge"], "kept"), ([], "kept"):
+        same(counts(brought_back(node, "cache", file, *flags)), {outcome: 5})
+    names = [f"m{number}" for number in range(count)]
+    same(ask(client, "HLEN h|HGET h m0|SCARD s|ZCARD z|ZSCORE z m0|DBSIZE"),
+         [count, "newer", count + 1, count, "-1", 5])
+    assert client("LRANGE", "l", 0, -1) == ["new", *names] and client("TTL", "x") > 0
+    assert [entry[1][1] for entry in client("XRANGE", "x", "-", "+")] == [*names, "new"]
+
+
+@pytest.mark.parametrize("end, left, merged", [("left", "b a c new", "a b a c new"),
+                                               ("right", "new a b", "new a b a c")])
+def test_old_jobs_return_in_their_order_at_the_end_where_workers_pop(node, file, end, left, merged):
+    client = node.resp()
+    ask(client, "RPUSH jobs a b a c")
+    backup(node, file)
+    ask(client, f"DEL jobs|RPUSH jobs {left}")
+    brought_back(node, "cache", file, "--merge", "--merge-at", end)
+    same(client("LRANGE", "jobs", 0, -1), merged.split())
+
+
+@pytest.mark.parametrize("read", ["PING", "XREADGROUP GROUP early eve STREAMS orders >"], ids=["behind", "ahead"])
+def test_a_merged_stream_delivers_what_its_groups_had_not_read(node, file, read):
+    client = node.resp()
+    fill_groups(client, "orders")
+    backup(node, file)
+    pending = groups(client, "orders")[1][0][3]
+    ask(client, "FLUSHALL|XGROUP CREATE orders early 0 MKSTREAM")
+    assert "lacks 5 of" in brought_back(node, "cache", file, status=1)["problems"][0]
+    ask(client, f"XADD orders 2-1 n new|{read}")
+    # A producer comes between the reading and the writing.
+    status, printed = disturbed(node, file, b"MULTI", lambda *_: client.must("XADD", "orders", "2-2", "n", "newer"),
+                                ("cache", "restore", "--merge"))
+    assert status == 0, printed
+    early, late = groups(client, "orders")[1]
+    same((early[3][:3], late[:3]), (pending, ("late", "1-6", ["idle"])))
+    ((_, entries),) = client.must("XREADGROUP", "GROUP", "early", "eve", "STREAMS", "orders", ">")
+    same([entry[0] for entry in entries], ["1-5", "2-1", "2-2"])
+    same(counts(brought_back(node, "cache", file, "--merge")), {"kept": 1})
+
+
+def test_a_job_that_is_pushed_during_the_merge_of_a_large_stream_stays(node, file):
+    client = node.resp()
+    fill_collections(client, "", 4_200)
+    backup(node, file)
+    ask(client, "DEL x|XADD x 2-1 name new")
+    status, printed = disturbed(node, file, b"PERSIST", lambda *_: client.must("XADD", "x", "2-2", "name", "newer"),
+                                ("cache", "restore", "--merge", "--match", "x"))
+    assert status == 0, printed
+    same(ask(client, "XLEN x|DBSIZE"), [4_202, 5])
+
+
+def test_a_stream_that_has_used_its_ids_again_is_not_merged(node, file):
+    client = node.resp()
+    client.must("XADD", "x", "1-1", "job", "old")
+    backup(node, file)
+    ask(client, "DEL x|XADD x 1-1 job new")
+    assert "other entries" in brought_back(node, "cache", file, "--merge", status=1)["problems"][0]
+
+
+def test_a_large_list_appears_in_one_step_with_replace_too(node, file):
+    client, seen = node.resp(), []
+    for _ in range(9):
+        client.must("RPUSH", "jobs", "x" * 2**20)
+    backup(node, file)
+    client.must("FLUSHALL")
+    status, _ = disturbed(node, file, b"PERSIST", lambda *_: seen.append(client("LLEN", "jobs")),
+                          ("cache", "restore", "--replace"))
+    same((status, seen, client("LLEN", "jobs")), (0, [0], 9))
 
 
 def test_a_key_that_has_expired_since_stays_away(node, file):
@@ -96,7 +180,7 @@ def test_a_key_that_a_client_creates_meanwhile_stays(node, file, write, before):
     backup(node, file)
     client.must("FLUSHALL")
     status, printed = disturbed(node, file, before, lambda *_: client.must("SET", "jobs", "new"), ("cache", "restore"))
-    assert status == 0 and "left alone because they exist: 1" in printed, printed
+    assert "left alone" in printed and (status, "'jobs'" in printed) == ((0, False) if "SET" in write else (1, True))
     same(contents(client), {"jobs": ["string", "new", False]})
 
 

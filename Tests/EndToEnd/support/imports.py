@@ -37,11 +37,16 @@ def imported(node, *words, **options):
     return done.stdout + done.stderr
 
 
+def exported(node, *words, **options):
+    done = run(node.binary, "cache", "export", *words, "--endpoint", node.endpoint, **options)
+    return done.stdout + done.stderr
+
+
 def report(node, *words, **options):
     return json.loads(run(*command(node, *words), "--output", "json", **options).stdout)
 
 
-def disturbed(node, address, before, action, command=("cache", "import")):
+def disturbed(node, address, before, action, command=("cache", "import"), timeout=DEADLINE):
     """Imports through a relay, or runs another such command, and returns the status and the output.
 
     `action(process, relay)` runs once, before the first request that contains `before` reaches the node.
@@ -57,6 +62,6 @@ def disturbed(node, address, before, action, command=("cache", "import")):
         relay.requests = Trap()
         process = spawn(node.binary, *command, address, "--endpoint", relay.endpoint,
                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        printed = process.communicate(timeout=DEADLINE)[0]
+        printed = process.communicate(timeout=timeout)[0]
     assert not actions, printed
     return process.returncode, printed

@@ -24,7 +24,7 @@ extension StreamID {
 /// Translates between a collection and the words of Redis' commands.
 extension CollectionValue {
     static let batchMembers = 4_096
-    private static let batchBytes = 1 << 20
+    static let batchBytes = 1 << 20
 
     /// Whether it needs more than one transaction.
     var isLarge: Bool { count > Self.batchMembers || bytes > Self.batchBytes }
@@ -91,7 +91,7 @@ extension CollectionValue {
         }
     }
 
-    private func words(of member: Member) -> RedisWords {
+    func words(of member: Member) -> RedisWords {
         switch type {
         case .hash: [member.name, member.value]
         case .set, .list: [member.name]

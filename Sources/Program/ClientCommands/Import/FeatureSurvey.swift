@@ -85,9 +85,9 @@ struct FeatureSurvey {
             guard Self.administration.isDisjoint(with: words.prefix(1) + [command[...]]), words.last != "help" else {
                 continue
             }
-            problems.insert(
-                "\(source) has been sent \(words.joined(separator: " ").uppercased()), which \(target.name) lacks"
-            )
+            let sent = "\(source) has been sent \(words.joined(separator: " ").uppercased())"
+            let remedy = words.first == "sentinel" ? "; give the URL of one of its Sentinels" : ""
+            problems.insert("\(sent), which \(target.name) lacks\(remedy)")
         }
     }
 

@@ -60,7 +60,7 @@ extension [String] {
     private static var maxNamedKeys: Int { 100 }
 
     /// Adds a line to a report's problems, unless they are too many to read.
-    mutating func name(_ key: CacheKey, for refusal: ImportRefusal) {
+    fileprivate mutating func name(_ key: CacheKey, for refusal: ImportRefusal) {
         if count < Self.maxNamedKeys { append("\(key.quoted): \(refusal.reason)") }
     }
 }

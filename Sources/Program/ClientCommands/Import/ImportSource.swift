@@ -5,6 +5,8 @@ import SynclineRESP
 /// The servers that together have all keys to copy.
 struct ImportSource {
     private(set) var servers: [SourceServer] = []
+    /// Whether the URL names a Sentinel, which has led to the server.
+    private(set) var hasSentinel = false
     private var slots: [Endpoint: Set<[Int64]>] = [:]
     private let access: any CopySide
     private let onlyDatabase: Int?
@@ -23,7 +25,8 @@ struct ImportSource {
                 servers.append(master)
             }
         } else {
-            servers = [named.info.isSentinel ? try await named.master() : named]
+            hasSentinel = named.info.isSentinel
+            servers = [hasSentinel ? try await named.master() : named]
         }
         for server in servers { try server.requireWhole() }
     }

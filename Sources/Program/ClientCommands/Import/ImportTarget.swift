@@ -11,6 +11,7 @@ struct ImportTarget {
     private(set) var info = RedisInfo("")
     private(set) var hasBackingStore = false
     private(set) var hasKeyspaceEvents = false
+    private var hasSentinel = false
     /// The words of each command's syntax, among which are its subcommands.
     private var syntax: [String: [Substring]] = [:]
 
@@ -30,6 +31,7 @@ struct ImportTarget {
             throw server.unfit("runs Redis \(version), but an export needs \(Self.oldestRedis).0 or later")
         }
         makeLinks = { server.links(database: $0) }
+        hasSentinel = redis.hasSentinel
         try await survey()
     }
 
@@ -72,6 +74,8 @@ struct ImportTarget {
     /// - Parameter command: A name as Redis' statistics have it, such as `get` or `object|freq`.
     func has(command: String) -> Bool {
         let words = command.split(separator: "|")
+        // Beside a Redis, another process answers that.
+        if words.first == "sentinel", hasSentinel { return true }
         return syntax[String(words.first ?? "")].map { words.dropFirst().allSatisfy($0.contains) } ?? false
     }
 

@@ -42,10 +42,9 @@ struct KeyContent {
         key.bytes.count + (collection.map { CacheCollection($0).cost } ?? bytes) + groups.bytes + CacheEntry.overhead
     }
 
-    /// Leaves out the last id of a stream, which an older Syncline does not tell.
+    /// Leaves out the groups of a stream, and its last id, which an older Syncline does not tell.
     func hasValue(of other: KeyContent) -> Bool {
-        guard groups.matches(other.groups) else { return false }
-        return switch (value, other.value) {
+        switch (value, other.value) {
         case (.string(let own), .string(let other)): own == other
         case (.collection(let own), .collection(let other)): own.type == other.type && own.members == other.members
         default: false

@@ -51,7 +51,7 @@ struct KeyPair: KeyJob {
         let writer = KeyWriter(key: key.name, content: original, target: target)
         let summary = Summary(of: original, as: key)
         guard let collection = original.collection else {
-            try await writer.write(isTaken: true)
+            try await writer.write()
             return summary
         }
         // A repeated import needs neither time nor room for what has arrived. A stream may differ in its last id.
@@ -60,7 +60,7 @@ struct KeyPair: KeyJob {
             try await writer.writeExpiry()
         } else {
             if held != 0 { try await writer.requirePlace() }
-            try await writer.write(isTaken: held != 0)
+            try await writer.write()
         }
         return summary
     }
@@ -73,6 +73,9 @@ struct KeyPair: KeyJob {
         guard let copy else {
             if original.remaining ?? .max <= Self.lastMoments { return }
             throw ImportRefusal(reason: "it is missing in \(target.name)")
+        }
+        guard copy.groups.matches(original.groups) else {
+            throw ImportRefusal(reason: "its consumer groups or their progress differ in \(target.name)")
         }
         guard copy.hasValue(of: original) else { throw ImportRefusal(reason: "it has another value in \(target.name)") }
         guard abs((copy.remaining ?? .max) - (original.remaining ?? .max)) <= Self.expiryTolerance else {

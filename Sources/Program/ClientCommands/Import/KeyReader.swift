@@ -8,14 +8,13 @@ struct KeyReader {
     /// The key is a large collection, which may not be read yet.
     struct TooLarge: Error {}
 
-    private static let pageMembers = 512
-
     let key: [UInt8]
     let link: ImportLink
     let isOriginal: Bool
     let takesLarge: Bool
     /// Whether a collection must keep its size meanwhile, since one that changes may be read with gaps.
     var needsRest = false
+    var pageMembers = 512
 
     /// Returns nil if the key does not exist, and throws a refusal if Syncline could not hold it.
     func read() async throws -> KeyContent? {
@@ -56,7 +55,7 @@ struct KeyReader {
     private func readMembers(of type: CollectionType) async throws -> CollectionValue {
         var collection = CollectionValue(type)
         var cursor: String? = "0"
-        var count = Self.pageMembers
+        var count = pageMembers
         while let place = cursor {
             do {
                 cursor = try await readPage(from: place, count: count, into: &collection)

@@ -10,21 +10,25 @@ struct KeyWriter {
     let content: KeyContent
     let target: LinkPool
 
-    /// - Parameter isTaken: Whether the key may have a value that a failure must not destroy.
-    func write(isTaken: Bool) async throws {
+    func write() async throws {
         switch content.value {
         case .string(let bytes): try await target.withLink { try await $0.send([setting(bytes)]) }
-        case .collection where !content.isLarge: try await target.withLink { try await $0.send(transaction) }
-        case .collection(let collection):
-            try await uninterrupted {
-                // Even a draft that is too large for RENAME shows that the store takes the value.
-                let needsDraft = isTaken || collection.bytes <= CollectionLimits().writeBytes
-                if needsDraft, try await target.withLink({ try await replace(byDraftOf: collection, over: $0) }) {
-                    return
-                }
-                try await target.withLink { try await build(collection, as: key, over: $0) }
-            }
+        case .collection: try await target.withLink { try await replace(over: $0, isWatched: false) }
         }
+    }
+
+    /// Makes the collection appear in one step. Returns false, and changes nothing, if the connection watches the key
+    /// and a client has written it.
+    func replace(over link: ImportLink, isWatched: Bool) async throws -> Bool {
+        guard let collection = content.collection, content.isLarge else {
+            return try await link.send(transaction).last?.elements != nil
+        }
+        var isReplaced = false
+        try await uninterrupted {
+            try await build(collection, over: link)
+            isReplaced = try await renameDraft(over: link, isWatched: isWatched)
+        }
+        return isReplaced
     }
 
     /// Returns false, and changes nothing, if the key exists, even if a client creates it meanwhile.
@@ -81,18 +85,17 @@ struct KeyWriter {
         return true
     }
 
-    /// Building it in place could mix it with what a client writes, and a second run would keep the half of a first.
     private func create(byDraftOf collection: CollectionValue, over link: ImportLink) async throws -> Bool {
         // A killed run may have left its draft.
         guard try await link.send([RedisWords("DEL", key: draft), RedisWords("EXISTS", key: key)])[1].int == 0 else {
             return false
         }
-        try await build(collection, as: draft, over: link)
+        try await build(collection, over: link)
         do {
             if try await link.send([RedisWords("RENAMENX") + [draft, key]])[0].int == 1 { return true }
         } catch let refusal as ImportRefusal where refusal.isOfRequest {
             try await link.ask("DEL", key: draft)
-            throw ImportRefusal(reason: "it cannot appear in one step (\(refusal.reason)), so it needs --replace")
+            throw refusal
         }
         try await link.ask("DEL", key: draft)
         return false
@@ -105,23 +108,31 @@ struct KeyWriter {
         return key.prefix(CacheLimits.keyBytes - suffix.count) + suffix
     }
 
-    /// Returns false if the target cannot rename the draft.
-    private func replace(byDraftOf collection: CollectionValue, over link: ImportLink) async throws -> Bool {
-        try await build(collection, as: draft, over: link)
-        let renamed = try await unlessRefused { try await link.send([RedisWords("RENAME") + [draft, key]]) }
-        if renamed == nil { try await link.ask("DEL", key: draft) }
-        return renamed != nil
+    private func renameDraft(over link: ImportLink, isWatched: Bool) async throws -> Bool {
+        let rename = RedisWords("RENAME") + [draft, key]
+        do {
+            let answers = try await link.send(isWatched ? [RedisWords("MULTI"), rename, RedisWords("EXEC")] : [rename])
+            if answers.last?.isNull == false { return true }
+        } catch let refusal as ImportRefusal where refusal.isOfRequest {
+            try await link.ask("DEL", key: draft)
+            // A token that may only write cannot rename, and a hosted Redis may lack the command.
+            guard !isWatched, ["NOPERM", "ERR"].contains(refusal.code) else { throw refusal }
+            return try await link.send(transaction).last?.elements != nil
+        }
+        try await link.ask("DEL", key: draft)
+        return false
     }
 
-    private func build(_ collection: CollectionValue, as name: [UInt8], over link: ImportLink) async throws {
+    /// Under its own name, clients would take jobs from a half, and their own would be lost if it had to begin anew.
+    private func build(_ collection: CollectionValue, over link: ImportLink) async throws {
+        let draft = draft
         do {
-            try await link.ask("DEL", key: name)
-            for batch in content.batches(building: name) { try await link.send(batch) }
-            try await requireWhole(collection, as: name, over: link)
-            try await link.send([expiry(of: name)])
+            try await link.ask("DEL", key: draft)
+            for batch in content.batches(building: draft) { try await link.send(batch) }
+            try await requireWhole(collection, as: draft, over: link)
+            try await link.send([expiry(of: draft)])
         } catch {
-            // A part of a collection would pass for the whole.
-            _ = try? await link.ask("DEL", key: name)
+            _ = try? await link.ask("DEL", key: draft)
             throw error
         }
     }

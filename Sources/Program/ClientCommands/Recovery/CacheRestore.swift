@@ -11,9 +11,10 @@ struct CacheRestore: AsyncParsableCommand {
         commandName: "restore",
         abstract: "Bring the keys of a database or a pattern back from a backup, into the running cluster.",
         discussion: """
-            Keys that exist stay as they are, so the command can be repeated. Times to live have kept running since \
-            the backup, and a key that has expired meanwhile is left out. Nothing is written unless the whole file is \
-            intact. The command holds one shard of the backup in memory at a time.
+            Keys that exist stay as they are, so the command can be repeated. If such a key lacks members that its \
+            collection had in the backup, the command names it and fails, unless you add --merge. Times to live have \
+            kept running since the backup, and a key that has expired meanwhile is left out. Nothing is written unless \
+            the whole file is intact. The command holds one shard of the backup in memory at a time.
             """
     )
 
@@ -30,6 +31,12 @@ struct CacheRestore: AsyncParsableCommand {
 
     @Flag(help: "Whether to replace the keys that exist. Those that the backup lacks stay even then.")
     var replace = false
+
+    @Flag(help: "Whether to add to existing collections what they lack, such as the old jobs of a list or stream.")
+    var merge = false
+
+    @Option(help: "The end at which --merge adds to a list, which should be where its workers pop. (default: right)")
+    var mergeAt: ListEnd?
 
     @Flag(help: "Whether to write nothing, and say what would happen.")
     var dryRun = false
@@ -48,6 +55,8 @@ struct CacheRestore: AsyncParsableCommand {
 
     func validate() throws {
         if allDatabases, database.db != nil { throw ValidationError("give --db or --all-databases, not both") }
+        if merge, replace { throw ValidationError("give --merge or --replace, not both") }
+        if mergeAt != nil, !merge { throw ValidationError("--merge-at needs --merge") }
     }
 
     func run() async throws {
@@ -77,6 +86,7 @@ struct CacheRestore: AsyncParsableCommand {
             pattern: KeyPattern(Array(match.utf8)),
             targets: databases.map { (database: $0, links: cluster.links(database: $0.number)) },
             replaces: replace,
+            mergesAt: merge ? mergeAt ?? .right : nil,
             isDryRun: dryRun
         )
         var report = KeyRecoveryReport(taken: dateText(Int64(shards.header.time) * 1_000), dryRun: dryRun)

@@ -9,7 +9,9 @@ import SynclineRESP
 /// Writes the chosen keys of a backup into a running cluster, as any client would.
 struct KeyRecovery: Sendable {
     enum Outcome {
-        case created, replaced, kept, expired
+        case created, replaced, merged, kept, expired
+        /// A collection that stays as it is, though it lacks a part of the backup's.
+        case incomplete(String)
     }
 
     private struct Job: KeyJob {
@@ -24,6 +26,8 @@ struct KeyRecovery: Sendable {
     let pattern: KeyPattern
     let targets: [(database: CacheDatabase, links: LinkPool)]
     let replaces: Bool
+    /// Where existing lists get what they lack, or nil if no collection does.
+    let mergesAt: ListEnd?
     let isDryRun: Bool
 
     func restore(_ shard: BackupShards.Shard, into report: inout KeyRecoveryReport) async throws {
@@ -60,10 +64,25 @@ struct KeyRecovery: Sendable {
         if content.isLarge, !job.takesLarge { throw KeyReader.TooLarge() }
         let writer = KeyWriter(key: job.key.name, content: content, target: links)
         if replaces || !exists { try await writer.requirePlace() }
-        if isDryRun { return !exists ? .created : replaces ? .replaced : .kept }
-        guard replaces else { return try await writer.create() ? .created : .kept }
-        try await writer.write(isTaken: exists)
-        return exists ? .replaced : .created
+        if replaces {
+            if !isDryRun { try await writer.write() }
+            return exists ? .replaced : .created
+        }
+        if isDryRun ? !exists : try await writer.create() { return .created }
+        guard let collection = content.collection else { return .kept }
+        let existing = ExistingCollection(
+            key: job.key.name,
+            old: collection,
+            oldGroups: content.groups,
+            end: mergesAt,
+            takesLarge: job.takesLarge,
+            isDryRun: isDryRun,
+            target: links
+        )
+        if let outcome = try await existing.complete() { return outcome }
+        // Workers have emptied it meanwhile.
+        if isDryRun ? true : try await writer.create() { return .created }
+        return .incomplete("clients keep removing and creating it; stop them, and run this command again")
     }
 
     private func content(of stored: CacheCurrent, as key: CacheKey, life: Int64?) throws -> KeyContent {
@@ -81,7 +100,9 @@ struct KeyRecoveryReport: SnakeCaseReport {
     let dryRun: Bool
     private(set) var created = 0
     private(set) var replaced = 0
+    private(set) var merged = 0
     private(set) var kept = 0
+    private(set) var incomplete = 0
     private(set) var expired = 0
     private(set) var refused = 0
     /// Only these make the command fail.
@@ -93,25 +114,30 @@ struct KeyRecoveryReport: SnakeCaseReport {
         self.dryRun = dryRun
     }
 
-    var isEmpty: Bool { created + replaced + kept + expired + refused == 0 }
+    var isEmpty: Bool { created + replaced + merged + kept + incomplete + expired + refused == 0 }
 
     mutating func count(_ key: CacheKey, as verdict: Result<KeyRecovery.Outcome, ImportRefusal>) {
         switch verdict {
         case .success(.created): created += 1
         case .success(.replaced): replaced += 1
+        case .success(.merged): merged += 1
         case .success(.kept): kept += 1
+        case .success(.incomplete(let reason)):
+            incomplete += 1
+            problems.append("\(key.quoted): \(reason)")
         case .success(.expired): expired += 1
         case .failure(let refusal):
             refused += 1
-            problems.name(key, for: refusal)
+            problems.append("\(key.quoted): \(refusal.reason)")
         }
     }
 
     var text: String {
-        let count = created + replaced
+        let count = created + replaced + merged
         let done = dryRun ? "\(counted(count, "key")) would be restored" : counted(count, "key", were: "restored")
         let details = [
-            ("replacing a newer value", replaced), ("left alone because they exist", kept),
+            ("replacing a newer value", replaced), ("merged with newer members", merged),
+            ("left alone because they exist", kept), ("left alone, but without all members of the backup", incomplete),
             ("expired since the backup", expired), ("refused", refused),
         ]
         return "\(done) from the backup of \(taken)" + details.filter { $1 > 0 }.map { "\n\($0): \($1)" }.joined()

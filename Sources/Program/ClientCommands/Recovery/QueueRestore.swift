@@ -2,6 +2,7 @@
 import ArgumentParser
 import SynclineClient
 import SynclineCommandSupport
+import SynclineQueueCore
 import SynclineStorage
 
 struct QueueRestore: QueueSubcommand {
@@ -9,12 +10,17 @@ struct QueueRestore: QueueSubcommand {
         commandName: "restore",
         abstract: "Publish the messages that a queue had in a backup, into the running cluster.",
         discussion: """
-            Messages keep their bodies, headers, ordering keys, tenants, priorities, delays and expiry. They get new \
-            ids and attempts, and those that were acknowledged after the backup are delivered again. A missing queue \
-            is declared with the backup's settings. After an interruption, run the command again with --append: \
-            within the queue's dedup window, no message is stored twice.
+            Messages keep their bodies, headers, ordering keys, tenants, priorities, delays and expiry, and dead \
+            letters their sources. They get new ids and attempts, and those that were acknowledged after the backup \
+            are delivered again. A queue that is missing or has only defaults gets the backup's settings, SQS \
+            attributes and tags. After an interruption, run the command again with --append: within the queue's dedup \
+            window, no message is stored twice.
             """
     )
+
+    enum SettingsChoice: String, CaseIterable, ExpressibleByArgument {
+        case keep, backup
+    }
 
     /// Each id is remembered for the dedup window, and the queue's producers need their share of those.
     private static let maxIdentifiedMessages = 500_000
@@ -27,29 +33,36 @@ struct QueueRestore: QueueSubcommand {
     @Flag(help: "Whether to add the messages to a queue that is not empty. It may then have some of them twice.")
     var append = false
 
-    @Flag(help: "Whether to publish the messages that were in the dead state too, as new ones.")
+    @Option(help: "The settings that hold if the queue has others than in the backup: its own, or the backup's.")
+    var settings: SettingsChoice?
+
+    @Flag(help: "Whether to publish the messages that were in the dead state as new ones, which are delivered again.")
     var dead = false
 
     @Flag(help: "Whether to write nothing, and say what would happen.")
     var dryRun = false
 
     func run(queue: Queue) async throws {
-        var whole = try BackupQueue(name: name, path: file, includesDead: dead)
+        var whole = try BackupQueue(name: name, path: file, revivesDead: dead)
         try await whole.read { _ in }
-        guard let settings = whole.settings else {
+        guard let old = whole.setup else {
             throw BackupError("the backup has no queue '\(name.visible)'", "check the name, or use an older backup")
         }
         let before = try await queue.stats()
-        if let before { try requireRoom(for: whole, in: before) }
-        var report = QueueRecoveryReport(of: whole, isDeclared: before == nil, dryRun: dryRun)
+        var present: QueueSetup?
+        if let before { present = QueueSetup(before, labels: old.labels.isEmpty ? [:] : try await queue.labels()) }
+        let isSetUp = try present.map { try replaces($0, with: old) } ?? true
+        if let before, let present {
+            try requireRoom(for: whole, in: before, limitedBy: isSetUp ? old.settings : present.settings)
+        }
+        var report = QueueRecoveryReport(of: whole, isDeclared: isSetUp, dryRun: dryRun)
         if !dryRun {
-            if before == nil { try await queue.declare(settings) }
-            report = try await publish(to: queue, total: whole.messages, before: before)
+            if isSetUp { try await old.apply(to: queue, replacing: present) }
+            report = try await publish(to: queue, total: report.messages, before: before, isDeclared: isSetUp)
+            if isSetUp, old.isPublishPaused { try await queue.pause(.publish) }
         }
         connection.report(report.text, report)
-        if whole.hasLabels, before == nil {
-            Console.note("warning: the attributes and tags that only SQS has are not restored, so set them again")
-        }
+        if isSetUp, old.isPaused { Console.note("warning: the backup's queue is paused; see: syncline queue resume") }
         guard append || report.duplicates == 0 else {
             throw BackupError(
                 "the queue has dropped \(counted(report.duplicates, "message")) as duplicates of an earlier restore",
@@ -58,8 +71,21 @@ struct QueueRestore: QueueSubcommand {
         }
     }
 
+    /// Returns whether the queue is to get the backup's setup. Only the caller knows whether another was meant.
+    private func replaces(_ present: QueueSetup, with old: QueueSetup) throws -> Bool {
+        let lacked = old.lacked(by: present)
+        guard !lacked.isEmpty, settings != .keep else { return false }
+        guard settings == .backup || present.isBare && !old.isPaused else {
+            throw BackupError(
+                "the queue differs from the backup's in: \(lacked.joined(separator: ", ").visible)",
+                "choose with --settings keep or --settings backup"
+            )
+        }
+        return true
+    }
+
     /// A full queue would drop its own messages, or take only a part.
-    private func requireRoom(for backup: BackupQueue, in queue: QueueStats) throws {
+    private func requireRoom(for backup: BackupQueue, in queue: QueueStats, limitedBy limits: QueueSettings) throws {
         let held = queue.ready + queue.inFlight + queue.delayed
         guard held == 0 || append else {
             throw BackupError(
@@ -67,24 +93,34 @@ struct QueueRestore: QueueSubcommand {
                 "add the backup's messages to them with --append, or purge the queue first"
             )
         }
+        let lanes = max(queue.lanes, Int(clamping: limits.lanes))
         for (limit, needed, flag) in [
-            (queue.maxLength ?? 0, held + backup.messages, "--max-length"),
-            (queue.maxBytes ?? 0, queue.bytes + backup.bytes, "--max-bytes"),
-        ] where limit > 0 && (needed + queue.lanes - 1) / queue.lanes > limit {
-            throw BackupError("the messages do not fit into the queue", "raise \(flag) with: syncline queue update")
+            (limits.maxLength, held + backup.messages, "--max-length"),
+            (limits.maxBytes, queue.bytes + backup.bytes, "--max-bytes"),
+        ] where limit > 0 && (needed + lanes - 1) / lanes > limit {
+            throw BackupError(
+                "the messages do not fit into the queue",
+                "raise \(flag) with: syncline queue update, and add --settings keep"
+            )
         }
     }
 
-    private func publish(to queue: Queue, total: Int, before: QueueStats?) async throws -> QueueRecoveryReport {
-        var backup = try BackupQueue(name: name, path: file, includesDead: dead)
+    private func publish(to queue: Queue, total: Int, before: QueueStats?, isDeclared: Bool) async throws
+        -> QueueRecoveryReport
+    {
+        var backup = try BackupQueue(name: name, path: file, revivesDead: dead)
         // What a purge has removed must not pass for a duplicate.
         if total <= Self.maxIdentifiedMessages { backup.idPrefix = "restore-\(before?.purgedTotal ?? 0)" }
         var stored = 0
         defer { Console.status("") }
         do {
             try await backup.read { batch in
-                for result in await queue.publish(contentsOf: batch) {
-                    _ = try result.get()
+                let results =
+                    batch.first?.death.isEmpty == false
+                    ? await queue.restore(letters: batch)
+                    : await queue.publish(contentsOf: batch.map(\.message)).map { $0.map { _ in } }
+                for result in results {
+                    try result.get()
                     stored += 1
                 }
                 Console.status("\(stored) of \(counted(total, "message"))")
@@ -93,8 +129,16 @@ struct QueueRestore: QueueSubcommand {
             Console.error("the restore ended after \(stored) of \(counted(total, "message")); go on with --append")
             throw error
         }
-        var report = QueueRecoveryReport(of: backup, isDeclared: before == nil, dryRun: false)
-        let duplicates = (try await queue.stats()?.duplicatesTotal ?? 0) - (before?.duplicatesTotal ?? 0)
+        var report = QueueRecoveryReport(of: backup, isDeclared: isDeclared, dryRun: false)
+        let after = try await queue.stats()
+        // One lane can be full while all together have room.
+        if case let dropped = (after?.droppedTotal ?? 0) - (before?.droppedTotal ?? 0), dropped > 0 {
+            throw BackupError(
+                "the queue was full, and has dropped \(counted(dropped, "message")) during the restore",
+                "raise its limits, purge it, and run this command again with --settings keep"
+            )
+        }
+        let duplicates = (after?.duplicatesTotal ?? 0) - (before?.duplicatesTotal ?? 0)
         report.duplicates = min(max(0, duplicates), stored)
         report.messages -= report.duplicates
         return report
@@ -114,7 +158,7 @@ private struct QueueRecoveryReport: SnakeCaseReport {
         taken = dateText(Int64(backup.header.time) * 1_000)
         self.dryRun = dryRun
         declared = isDeclared
-        messages = backup.messages
+        messages = backup.messages + backup.dead
         expired = backup.expired
         dead = backup.dead
     }
@@ -125,7 +169,7 @@ private struct QueueRecoveryReport: SnakeCaseReport {
             ? "\(counted(messages, "message")) would be restored" : counted(messages, "message", were: "restored")
         let details = [
             ("stored by an earlier run", duplicates), ("expired since the backup", expired),
-            ("dead, and left out without --dead", dead),
+            ("in the dead state", dead),
         ]
         return "\(done) from the backup of \(taken)" + details.filter { $1 > 0 }.map { "\n\($0): \($1)" }.joined()
             + (declared ? "\nthe queue \(dryRun ? "would be" : "was") declared with the backup's settings" : "")
