@@ -200,7 +200,7 @@ struct QueueBadInputTests {
                 $0.dedup = "d"; $0.body = [9, 9]
             }
         )
-        #expect(answer == .published([Published(id: first[0], isDuplicate: true)]))
+        #expect(answer == .published([Published(id: first[0], status: .duplicate)]))
         #expect(world.view("q")?.depth.ready == 1)
     }
 

@@ -119,7 +119,8 @@ struct QueueCodecTests {
     static let responses: [QueueResponse] =
         [
             .declared(created: true), .updated, .deleted(messages: 1),
-            .published([Published(id: MessageID(rawValue: 7)), Published(id: .zero, isDuplicate: true)]), .received([]),
+            .published([Published(id: MessageID(rawValue: 7)), Published(id: .zero, status: .duplicate)]),
+            .received([]),
             .received([delivery, delivery]), .settled(SettleOutcome.allCases), .consumerOpened("c", ttlMilliseconds: 2),
             .consumerClosed(returned: 3), .consumerResumed([.done, .stale], returned: 4), .messageCancelled(.inFlight),
             .purged(messages: .max), .pausedOrResumed, .redrive(moved: 5, left: 6), .waitCancelled(found: false),

@@ -59,6 +59,41 @@ struct QueueMemoryTests {
         #expect(world.view("q")?.totals.expired == 3)
     }
 
+    @Test("ids that are freed behind an older one give their room back, and the others stay")
+    func freedIDs() {
+        var window = DedupWindow()
+        for number in 1...20_000 as ClosedRange<UInt64> {
+            window.insert(.init(name: Name("id-\(number)"), message: MessageID(rawValue: number), expires: 9))
+            if number > 1, number % 5_000 != 2 { window.free(MessageID(rawValue: number - 1)) }
+        }
+        var kept: [UInt64] = []
+        window.visit { kept.append($0.message.rawValue) }
+        #expect(kept == [1, 5_001, 10_001, 15_001, 20_000] && window.memoryBytes < 16_000)
+        #expect(window.find("id-5001", at: 0)?.rawValue == 5_001 && window.find("id-5002", at: 0) == nil)
+    }
+
+    @Test("a ready list drops the retries that have left it")
+    mutating func leftoverRetries() {
+        world.checksSnapshots = false
+        world.checksInvariants = false
+        world.declare("q") { $0.maxAttempts = 0 }
+        let kept = world.publish("q")
+        world.nack("q", world.receive("q") { $0.terms = .sqs() })
+        for _ in 0..<8 {
+            world.publish("q", 1_000)
+            let taken = world.receive("q", 1_024) { $0.terms = .sqs() }
+            world.nack("q", taken)
+            world.settle("q", taken.filter { $0.id != kept[0] }, .remove)
+        }
+        for _ in 0..<5_000 {
+            guard let last = world.publish("q").first else { break }
+            world.apply(.cancelMessage("q", last))
+        }
+        world.state.checkInvariants()
+        #expect(world.state.queues[0].tenants[0].lists[0].reservedBytes < 64_000)
+        #expect(world.receive("q", 9).map(\.id) == kept)
+    }
+
     @Test("a ready list drops the ids that messages have left behind, and keeps the order of the rest")
     mutating func leftovers() {
         world.checksSnapshots = false

@@ -120,7 +120,7 @@ struct QueueModel {
                 own.first { $0.name == name }?.id
                 ?? queues[place].dedup.last { $0.name == name && $0.expires > stamp }?.id
             if !name.isEmpty, let known {
-                result.append(Published(id: known, isDuplicate: true))
+                result.append(Published(id: known, status: .duplicate))
             } else {
                 own.append((name, id))
                 result.append(Published(id: id))
@@ -367,12 +367,18 @@ struct QueueModel {
     mutating func cancel(_ id: MessageID, on name: String) -> CancelOutcome {
         guard let index = index(id), messages[index].queue == name else { return .notFound }
         guard messages[index].state != .inFlight else { return .inFlight }
+        freeID(of: messages[index])
         drop(id)
         queues[queue(name)].purged += 1
         return .cancelled
     }
 
+    private mutating func freeID(of message: Message) {
+        queues[queue(message.origin ?? message.queue)].dedup.removeAll { $0.id == message.id }
+    }
+
     mutating func purge(_ name: String) -> UInt64 {
+        for message in messages where message.queue == name { freeID(of: message) }
         let count = messages.filter { $0.queue == name }.count
         messages.removeAll { $0.queue == name }
         let place = queue(name)

@@ -180,9 +180,9 @@ struct QueueRuleTests {
         for sequence in 1...100 { world.apply(publish(UInt64(sequence))) }
         #expect(world.answer(publish(1)) == .refused(.staleSequence))
         let id = MessageID(entry: LogIndex(100), ordinal: 0)
-        #expect(world.answer(publish(100)) == .published([Published(id: id, isDuplicate: true)]))
+        #expect(world.answer(publish(100)) == .published([Published(id: id, status: .repeated)]))
         world.restart()
-        #expect(world.answer(publish(100)) == .published([Published(id: id, isDuplicate: true)]))
+        #expect(world.answer(publish(100)) == .published([Published(id: id, status: .repeated)]))
         #expect(world.view("q")?.depth.ready == 100)
         #expect(world.view("q")?.totals.duplicates == 2)
     }

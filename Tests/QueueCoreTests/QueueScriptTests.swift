@@ -39,6 +39,9 @@ struct QueueInterpreter {
         case "term":
             world.term = Term(UInt64(command[0]) ?? 0)
             return ""
+        case "rules":
+            world.state.rules = RuleSet(rawValue: UInt8(command[0]) ?? 0) ?? .newest
+            return ""
         case "advance":
             let effects = world.advance(UInt64(command[0]) ?? 0)
             return describe(effects)
@@ -245,8 +248,8 @@ extension QueueInterpreter {
         switch response {
         case .declared(let created): return created ? "declared" : "declared already"
         case .published(let published):
-            return "published "
-                + published.map { letter($0.id) + ($0.isDuplicate ? " again" : "") }.joined(separator: " ")
+            let notes: [PublishStatus: String] = [.duplicate: " again", .repeated: " repeated"]
+            return "published " + published.map { letter($0.id) + (notes[$0.status] ?? "") }.joined(separator: " ")
         case .received(let deliveries):
             if deliveries.isEmpty { return "nothing received" }
             return "received " + deliveries.map { describe($0) }.joined(separator: " ")

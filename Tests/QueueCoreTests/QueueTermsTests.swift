@@ -21,6 +21,20 @@ struct QueueTermsTests {
         #expect(world.receive("q.fifo").map(\.id) == first)
     }
 
+    @Test func aPurgeFreesIDsBeforeAndAfterItsSweep() {
+        var limits = QueueLimits()
+        limits.workPerCommand = 1
+        var world = QueueWorld(limits: limits)
+        func publish(_ id: Name) -> [MessageID] { world.publish("q") { $0.dedup = id } }
+        let old = publish("a") + publish("b") + publish("c")
+        world.apply(.purge("q"))
+        #expect(world.state.messageCount == 2)
+        let early = publish("c")
+        world.advance(1)
+        #expect(world.state.messageCount == 1 && early != [old[2]] && publish("c") == early)
+        #expect(publish("a") != [old[0]] && publish("b") != [old[1]])
+    }
+
     @Test func aTenantPaysForAllOfABatch() {
         var world = QueueWorld()
         for number in 0..<10 {

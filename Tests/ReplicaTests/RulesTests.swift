@@ -39,6 +39,25 @@ struct RulesTests {
         let new = try ShardState(decoding: bytes, shard: .system, limits: ShardLimits())
         #expect(new.rules == .newest && new.encoded() == bytes)
     }
+
+    @Test("a node without a replica may be older than the rules, and is told of a repetition as of a duplicate")
+    func repetitionForOlderNode() throws {
+        var pair = try ReplicaPair()
+        pair.connect(version: PeerFeature.newestVersion)
+        let elected = pair.elect()
+        let leader = try #require(elected)
+        var publish = Publish(queue: "q", messages: [PublishMessage(body: [1])])
+        publish.producer = ProducerSequence(producer: "p", sequence: 1)
+        func status(at rules: RuleSet) throws -> [PublishStatus] {
+            pair.step(leader, .peerConnected(NodeID(3), version: PeerFeature.rules(rules).version))
+            guard case .queue(let answer) = try pair.answer(leader, .queue(.publish(publish)), from: NodeID(3)),
+                case .published(let all) = answer.response
+            else { throw ReplicaPair.Unexpected() }
+            return all.map(\.status)
+        }
+        let statuses = try status(at: .tenth) + status(at: .tenth) + status(at: .eleventh)
+        #expect(statuses == [.stored, .duplicate, .repeated])
+    }
 }
 
 /// Two replicas whose disks and network are always quick.
@@ -86,11 +105,11 @@ struct ReplicaPair {
         return answer.response
     }
 
-    mutating func answer(_ place: Int, _ request: Request) throws -> Response {
+    mutating func answer(_ place: Int, _ request: Request, from node: NodeID? = nil) throws -> Response {
         number += 1
         let id = RequestID(origin: 9, number: number)
         let routed = RoutedRequest(shard: .system, id: id, acknowledgedBelow: number, request: request)
-        let replies = step(place, .request(from: nodes[place], routed))
+        let replies = step(place, .request(from: node ?? nodes[place], routed))
         guard case .answer(let response) = replies.first?.reply else { throw Unexpected() }
         return response
     }

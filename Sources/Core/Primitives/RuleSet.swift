@@ -30,7 +30,8 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable, CaseIterable {
     /// system shard records which leases are short. A message that fails at an SQS client goes behind those that have
     /// waited, and one that was lost with its consumer has its last attempt alone. A receive can be recalled.
     case tenth = 10
-    /// The rules of version 0.15.0.
+    /// Outside FIFO queues, the retries of SQS clients take turns with the backlog, and any receipt of a message can
+    /// `hold` it. A cancelled or purged message frees its dedup id, and the answer to a repeated publish says so.
     case eleventh = 11
 
     package static let newest: RuleSet = .eleventh

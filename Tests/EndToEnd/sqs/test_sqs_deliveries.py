@@ -85,6 +85,8 @@ def test_a_fifo_queue_refuses_a_late_receipt(fifo):
     with refused(INVALID, "ReceiptHandle"):
         fifo.hide(late, 600)
     current = fifo.take()
+    with refused(INVALID, "The receipt handle has expired"):
+        fifo.hide(late, 0)
     with refused(INVALID, "ReceiptHandle"):
         fifo.delete(late)
     assert fifo.counts() == [0, 1, 0]
@@ -110,28 +112,28 @@ def test_a_longer_timeout_extends_the_lease(node, queue):
     assert shown["state"] == "in_flight" and shown["due"] - shown["published"] >= 3_600_000
 
 
-def test_a_message_is_made_visible_twice_but_not_taken_from_the_next_worker(queue):
+def test_an_earlier_receipt_changes_the_visibility_of_a_message_that_the_next_worker_has(queue):
     queue.send()
     first = queue.take()
     queue.hide(first, 0)
     queue.hide(first, 0)
     assert queue.take()["Attributes"]["ApproximateReceiveCount"] == "2"
-    for seconds in 0, 600:
-        with refused(INVALID, "The receipt handle has expired"):
-            queue.hide(first, seconds)
+    queue.hide(first, 600)
     assert queue.counts() == [0, 1, 0]
+    queue.hide(first, 0)
+    assert queue.counts() == [1, 0, 0]
     queue.delete(first)
     with refused(INVALID, "Message does not exist or is not available for visibility timeout change"):
         queue.hide(first, 1)
 
 
-def test_a_released_message_comes_again_at_once_but_behind_the_others(queue, fifo):
-    for each in queue, fifo:
+def test_a_released_message_comes_again_at_once_and_in_a_fifo_queue_behind_other_groups(queue, fifo):
+    for each, order in (queue, ["a1", "b1"]), (fifo, ["b1", "a1"]):
         for body in "a1", "a2", "b1":
             each.send(body, **{"MessageGroupId": body[0]} if each is fifo else {})
         first, _ = each.receive(MaxNumberOfMessages=2)
         each.hide(first, 0)
-        assert [message["Body"] for message in each.receive()] == ["b1", "a1"]
+        assert [message["Body"] for message in each.receive()] == order
 
 
 def test_a_receipt_that_was_never_given_for_this_queue_is_refused(new, queue):

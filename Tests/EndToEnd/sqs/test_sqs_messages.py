@@ -134,15 +134,18 @@ def test_a_fifo_queue_delivers_each_group_in_order(node, fifo):
     assert fifo.take()["Body"] == "a2"
 
 
-def test_a_duplicate_is_known_by_its_id_or_its_body_even_after_a_purge(fifo):
+def test_a_duplicate_is_known_by_its_id_or_its_body_until_a_purge_removes_its_message(fifo):
     def send(body, **more):
         return fifo.send(body, MessageGroupId="a", **more)["MessageId"]
 
     first = send("one")
     assert first == send("one") == send("two", MessageDeduplicationId=hashlib.sha256(b"one").hexdigest())
     assert first != send("one", MessageDeduplicationId="own") and fifo.counts() == [2, 0, 0]
+    fifo.delete(fifo.take())
     fifo.purge_queue()
     assert first == send("one") and fifo.counts() == [0, 0, 0]
+    send("one", MessageDeduplicationId="own")
+    assert fifo.counts() == [1, 0, 0]
 
 
 @pytest.mark.parametrize("scope, stored, native_id", [("queue", 1, "same"), ("messageGroup", 2, "a same")])

@@ -76,6 +76,7 @@ def fill(cluster, admin):
         fill_databases(cluster[1], name)
         fill_commits(three, name)
         fill_transfers(cluster[2], name)
+        fill_retries(cluster[2], name)
         fill_fifo(cluster[2], name)
         fill_transactions(cluster[2], name)
         fill_members(three, name)
@@ -144,6 +145,16 @@ def fill_transfers(node, stage):
     eventually("one is back", lambda: client.must("QUEUE.PEEK", queue))
     # A message that was never delivered has its time from the queue's retention alone.
     client.must("QUEUE.PUBLISH", queue, "waiting")
+
+
+def fill_retries(node, stage):
+    """One of two failed messages has had its retry, so it is the backlog's turn."""
+    queue = f"retries-{stage}"
+    sqs(node, "CreateQueue", QueueName=queue)
+    node.resp().must("QUEUE.PUBLISHMANY", queue, "retried", "failed", "waiting")
+    sqs(node, "ReceiveMessage", QueueUrl=queue, MaxNumberOfMessages=2, VisibilityTimeout=1)
+    eventually("both have failed", lambda: len(node.resp().must("QUEUE.PEEK", queue)) == 3)
+    sqs(node, "ReceiveMessage", QueueUrl=queue, VisibilityTimeout=3_600)
 
 
 def fill_fifo(node, stage):
@@ -297,6 +308,7 @@ def state(cluster, kept):
         "jobs": [message("jobs", name) for name in kept["ids"]],
         "wide": [message("wide", name) for name in kept["wide"]],
         "transfers": [transferred(f"{queue}-{stage}") for queue in ("sqs", "graves") for stage in STAGES],
+        "retries": [transferred(f"retries-{stage}") for stage in STAGES],
         "labels": [sqs(cluster[1], "ListQueueTags", QueueUrl=f"sqs-{stage}") for stage in STAGES],
         "move tasks": [sqs(cluster[1], "ListMessageMoveTasks", SourceArn=f"batch-{stage}.fifo") for stage in STAGES],
         "fifo": [transferred(f"{queue}-{stage}.fifo") for queue in ("batch", "other") for stage in STAGES],

@@ -122,10 +122,10 @@ extension QueueError: ByteCodable {
 }
 
 extension Published: ByteCodable {
-    package func encode(into writer: inout ByteWriter) { writer.put(id, isDuplicate) }
+    package func encode(into writer: inout ByteWriter) { writer.put(id, status) }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        try self.init(id: reader.read(), isDuplicate: reader.read())
+        try self.init(id: reader.read(), status: reader.read())
     }
 }
 
@@ -157,6 +157,13 @@ extension Delivery: ByteCodable {
 }
 
 extension QueueResponse {
+    /// The response as a node reads it that does not know rule set 11, or nil if that is the same.
+    package var withoutRepetitions: QueueResponse? {
+        // A repetition stores nothing.
+        guard case .published(let all) = self, all.first?.isDuplicate == true else { return nil }
+        return .published(all.map { Published(id: $0.id, status: $0.isDuplicate ? .duplicate : .stored) })
+    }
+
     /// The response as a node reads it that does not know rule set 6.
     package var withoutHistories: QueueResponse {
         func older(_ view: MessageView) -> MessageView {

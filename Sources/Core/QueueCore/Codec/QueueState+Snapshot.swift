@@ -7,10 +7,10 @@ package import SynclinePrimitives
 
 extension QueueState {
     /// Below rule set 6, version 1 is written, which lacks the additions. Version 2 lacks the retentions,
-    /// version 3 what rule set 8 has added, and version 4 the marks of requeued messages.
-    private static var formatVersion: UInt8 { 5 }
+    /// version 3 what rule set 8 has added, version 4 the marks of requeued messages, and version 5 their turns.
+    private static var formatVersion: UInt8 { 6 }
     /// The last rule set of each earlier version.
-    private static let lastRules: [RuleSet] = [.fifth, .sixth, .seventh, .ninth]
+    private static let lastRules: [RuleSet] = [.fifth, .sixth, .seventh, .ninth, .tenth]
 
     package func encode(into writer: inout ByteWriter) {
         writer.put(Byte(1 + UInt8(Self.lastRules.count { $0 < rules })), shard, Fixed(digest))
@@ -35,6 +35,10 @@ extension QueueState {
         if rules >= .eighth { encodeSQSAdditions(into: &writer) }
         for slot in 0..<store.extras.end where rules >= .tenth && store.extras.contains(slot) {
             writer.put(store.extras[slot].isRequeued)
+            writer.spill()
+        }
+        for slot in 0..<queues.end where rules >= .eleventh && queues.contains(slot) {
+            for tenant in queues[slot].tenants { writer.varint(UInt64(tenant.backlogTurns)) }
             writer.spill()
         }
     }
@@ -106,6 +110,7 @@ extension QueueState {
         for slot in 0..<store.extras.end where version > 4 && store.extras.contains(slot) {
             try reader.field(&store.extras[slot].isRequeued)
         }
+        if version > 5 { try decodeTurns(&reader) }
         guard rebuild() else { throw .invalidValue(what: "queue snapshot: a name stands twice") }
         if let fault = inconsistency() { throw .invalidValue(what: "queue snapshot: \(fault)") }
         if version < Self.formatVersion { rules = Self.lastRules[Int(version) - 1] }
@@ -146,6 +151,12 @@ extension QueueState {
         for _ in 0..<(try reader.varint()) {
             let result: TransferResult = try reader.read()
             transferResults[result.sender] = result
+        }
+    }
+
+    private mutating func decodeTurns(_ reader: inout ByteReader) throws(DecodingError) {
+        for slot in 0..<queues.end where queues.contains(slot) {
+            for tenant in queues[slot].tenants.indices { try reader.number(&queues[slot].tenants[tenant].backlogTurns) }
         }
     }
 

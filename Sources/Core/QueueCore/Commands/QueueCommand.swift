@@ -184,8 +184,8 @@ package enum Settlement: Sendable, Equatable {
     case reject(reason: String)
     /// An ack that takes any receipt of the message, in any state, as long as it is in this queue.
     case remove
-    /// An extension, or with zero a nack. After the lease it delays a waiting message without a key that nobody has
-    /// received since.
+    /// An extension, or with zero a nack. After the lease it still acts on a message without a key: it delays one that
+    /// waits, and changes the lease of one that another SQS client has.
     case hold(milliseconds: UInt64)
 
     package var outlastsLease: Bool {

@@ -93,15 +93,25 @@ package struct Delivery: Sendable, Equatable {
     }
 }
 
+package enum PublishStatus: UInt8, ByteCodable, Sendable, CaseIterable {
+    case stored = 0
+    /// Another message has its dedup id. Below rule set 11 it also stands for `repeated`.
+    case duplicate = 1
+    /// An earlier sending with the same producer and sequence has stored it.
+    case repeated = 2
+}
+
 package struct Published: Sendable, Equatable {
     package var id: MessageID
-    /// Stored by an earlier publish; `id` is that one's.
-    package var isDuplicate: Bool
+    package var status: PublishStatus
 
-    package init(id: MessageID, isDuplicate: Bool = false) {
+    package init(id: MessageID, status: PublishStatus = .stored) {
         self.id = id
-        self.isDuplicate = isDuplicate
+        self.status = status
     }
+
+    /// Stored by an earlier publish; `id` is that one's.
+    package var isDuplicate: Bool { status != .stored }
 }
 
 /// What became of one receipt.

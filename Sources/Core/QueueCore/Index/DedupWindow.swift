@@ -2,7 +2,7 @@
 import SynclinePrimitives
 
 /// The application ids that a queue has seen within its window, and the messages they became. Ids are looked up in a
-/// table and forgotten in the order they came.
+/// table and run out in the order they came, which is also that of their messages' ids.
 struct DedupWindow: Sendable {
     struct Entry: Sendable, Equatable {
         var name: Name
@@ -45,14 +45,17 @@ struct DedupWindow: Sendable {
     mutating func insert(_ entry: Entry) {
         let hash = SlotIndex.hash(entry.name)
         let replaced = number(of: entry.name, hash: hash)
-        if pages.last?.records.count ?? Self.pageSize == Self.pageSize { beginPage() }
-        let last = pages.count - 1
-        index.insert(hash, number(page: last, offset: pages[last].records.count))
-        let stored = Self.stored(entry.name)
-        pages[last].names += stored
-        pages[last].records.append((entry.message, entry.expires, hash, UInt32(pages[last].names.count)))
-        nameBytes += stored.count
+        append(Self.stored(entry.name)[...], hash: hash, message: entry.message, expires: entry.expires)
         if let replaced { forget(replaced, hash: hash) }
+    }
+
+    /// Forgets the id of this message, if it has one here.
+    mutating func free(_ message: MessageID) {
+        let page = partitionPoint(to: pages.count) { pages[$0].records[0].message <= message } - 1
+        guard page >= 0 else { return }
+        let offset = partitionPoint(to: pages[page].records.count) { pages[page].records[$0].message <= message } - 1
+        guard offset >= 0, pages[page].records[offset].message == message else { return }
+        forget(number(page: page, offset: offset), hash: pages[page].records[offset].hash)
     }
 
     /// Forgets what has run out, at most `limit` ids, and returns their number.
@@ -106,6 +109,15 @@ struct DedupWindow: Sendable {
         )
     }
 
+    private mutating func append(_ name: ArraySlice<UInt8>, hash: UInt32, message: MessageID, expires: UInt64) {
+        if pages.last?.records.count ?? Self.pageSize == Self.pageSize { beginPage() }
+        let last = pages.count - 1
+        index.insert(hash, number(page: last, offset: pages[last].records.count))
+        pages[last].names += name
+        pages[last].records.append((message, expires, hash, UInt32(pages[last].names.count)))
+        nameBytes += name.count
+    }
+
     private mutating func beginPage() {
         if let full = pages.popLast() {
             // The arrays have grown by doubling, and the copies have no spare room.
@@ -128,6 +140,18 @@ struct DedupWindow: Sendable {
             nameBytes -= pages.removeFirst().names.count
             base += Self.pageSize
         }
+        if (pages.count - 4) * Self.pageSize > 4 * count { compact() }
+    }
+
+    /// Gives back the room of entries that were forgotten behind an older one, which no limit counts.
+    private mutating func compact() {
+        var kept = DedupWindow()
+        for (place, page) in pages.enumerated() {
+            for (offset, record) in page.records.enumerated() where isRemembered(page: place, offset: offset) {
+                kept.append(page.name(at: offset), hash: record.hash, message: record.message, expires: record.expires)
+            }
+        }
+        self = kept
     }
 
     private func isRemembered(page: Int, offset: Int) -> Bool {

@@ -10,10 +10,12 @@ struct ProducerTable: Sendable {
         /// The ids, when they do not simply follow each other from `first`.
         var ids: [MessageID]
 
-        var published: [Published] {
-            guard ids.isEmpty else { return ids.map { Published(id: $0, isDuplicate: true) } }
-            return (0..<count).map {
-                Published(id: MessageID(entry: first.entry, ordinal: $0), isDuplicate: true)
+        /// Returns the answer to a repetition of the publish.
+        func published(marksRepetitions: Bool) -> [Published] {
+            (0..<(ids.isEmpty ? count : ids.count)).map { ordinal in
+                let own = MessageID(entry: first.entry, ordinal: ordinal)
+                let id = ids.isEmpty ? own : ids[ordinal]
+                return Published(id: id, status: marksRepetitions && id == own ? .repeated : .duplicate)
             }
         }
     }

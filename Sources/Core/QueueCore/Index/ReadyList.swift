@@ -7,8 +7,53 @@ import SynclinePrimitives
 /// id or to none when the ids are evenly spaced. They are read where they are; nothing is unpacked when the front gets
 /// to them. The few ids that come back take a heap. A message that leaves other than from the front only lowers
 /// `live`: its id stays behind and is passed over when it comes up. Nothing outside can see those leftovers, so they
-/// are not part of the replicated state.
+/// are not part of the replicated state. *Retries* have a heap of their own, so that they can take turns with the rest,
+/// the *backlog*.
 struct ReadyList: Sendable {
+    /// Entries that are in no order.
+    private struct Heap: Sendable {
+        var entries = PagedArray<Entry>()
+        /// The place at which the search for leftovers goes on.
+        private var cursor = 0
+
+        mutating func push(_ entry: Entry) {
+            entries.append(entry)
+            entries.siftUp(from: entries.count - 1, by: <)
+        }
+
+        /// Leftovers before it are dropped.
+        mutating func first(_ store: borrowing MessageStore, _ key: Key) -> Entry? {
+            while let top = entries.first {
+                if store.isOffered(top, key) { return top }
+                entries.removeFromHeap(at: 0, by: <)
+            }
+            return nil
+        }
+
+        /// Looks at one entry, which must exist.
+        mutating func dropLeftover(_ store: borrowing MessageStore, _ key: Key) {
+            cursor = (cursor + 1) % entries.count
+            if !store.isOffered(entries[cursor], key) { entries.removeFromHeap(at: cursor, by: <) }
+        }
+
+        /// Goes best first, since children are never below their parent.
+        func prefix(_ limit: Int, _ store: borrowing MessageStore, _ key: Key, visits: Int) -> [UInt64] {
+            var open: [Int] = entries.isEmpty ? [] : [0]
+            var found: [UInt64] = []
+            var seen = 0
+            while !open.isEmpty, found.count < limit, seen < visits {
+                let best = open.indices.min { entries[open[$0]] < entries[open[$1]] } ?? 0
+                let node = open.remove(at: best)
+                seen += 1
+                if store.isOffered(entries[node], key), found.last != entries[node].id {
+                    found.append(entries[node].id)
+                }
+                for child in [2 * node + 1, 2 * node + 2] where child < entries.count { open.append(child) }
+            }
+            return found
+        }
+    }
+
     /// Ids that are packed. Has none once the front has passed it.
     private struct Stretch: Sendable {
         var ids: PackedIDs
@@ -29,6 +74,9 @@ struct ReadyList: Sendable {
         var priority: Int
     }
 
+    /// The part of a ready list that goes first if it has something.
+    enum Turn { case lowestRank, backlog, retries }
+
     /// A message's rank is its id, unless it was requeued.
     struct Entry: Comparable, Sendable {
         let id: UInt64
@@ -38,6 +86,8 @@ struct ReadyList: Sendable {
             self.id = id
             self.rank = rank ?? id
         }
+
+        var isRetry: Bool { rank != id }
 
         static func < (left: Self, right: Self) -> Bool { (left.rank, left.id) < (right.rank, right.id) }
     }
@@ -52,9 +102,8 @@ struct ReadyList: Sendable {
     private var offset = 0
     private var stored = 0
     private var last: UInt64 = 0
-    private var heap = PagedArray<Entry>()
-    /// The place in the heap at which the search for leftovers goes on.
-    private var heapCursor = 0
+    private var heap = Heap()
+    private var retries = Heap()
 
     mutating func insert(contentsOf entries: some Sequence<Entry>, _ store: borrowing MessageStore) {
         for entry in entries { insert(entry, store) }
@@ -64,7 +113,8 @@ struct ReadyList: Sendable {
     mutating func insert(_ entry: Entry, _ store: borrowing MessageStore) {
         live += 1
         let id = entry.id
-        guard entry.rank == id, stored == 0 || id > last else { return push(entry) }
+        guard !entry.isRetry else { return retries.push(entry) }
+        guard stored == 0 || id > last else { return heap.push(entry) }
         if tail.count >= store.table.layout.readyListIDs { packTail(store.table.layout) }
         tail.append(id)
         stored += 1
@@ -76,25 +126,36 @@ struct ReadyList: Sendable {
         live -= 1
         if live == 0 {
             clear()
-        } else if stored + heap.count > 4 * live + 1_024 {
+        } else if stored + heap.entries.count + retries.entries.count > 4 * live + 1_024 {
             dropLeftovers(store, key)
         }
     }
 
-    /// The id with the lowest rank; leftovers before it are dropped.
-    mutating func first(_ store: borrowing MessageStore, _ key: Key) -> UInt64? {
+    /// The id whose turn it is; leftovers before it are dropped.
+    mutating func first(_ store: borrowing MessageStore, _ key: Key, by turn: Turn) -> UInt64? {
         guard live > 0 else { return nil }
+        let waiting = firstOfBacklog(store, key)
+        guard let retry = retries.first(store, key) else { return waiting?.id }
+        guard let waiting else { return retry.id }
+        switch turn {
+        case .lowestRank: return min(waiting, retry).id
+        case .backlog: return waiting.id
+        case .retries: return retry.id
+        }
+    }
+
+    private mutating func firstOfBacklog(_ store: borrowing MessageStore, _ key: Key) -> Entry? {
         while true {
             let front = stored > 0 ? stored(at: offset, of: head) : nil
             let entry: Entry
-            switch (front, heap.first) {
+            switch (front, heap.entries.first) {
             case (nil, nil): return nil
             case (let front?, nil): entry = front
             case (nil, let top?): entry = top
             case (let front?, let top?): entry = min(front, top)
             }
-            if store.isOffered(entry, key) { return entry.id }
-            if front == entry { popFront() } else { heap.removeFromHeap(at: 0, by: <) }
+            if store.isOffered(entry, key) { return entry }
+            if front == entry { popFront() } else { heap.entries.removeFromHeap(at: 0, by: <) }
         }
     }
 
@@ -114,17 +175,9 @@ struct ReadyList: Sendable {
                 place = 0
             }
         }
-        // Best first through the heap: children are never below their parent.
-        var open: [Int] = heap.isEmpty ? [] : [0]
-        var returned: [UInt64] = []
-        while !open.isEmpty, returned.count < limit, seen < visits {
-            let best = open.indices.min { heap[open[$0]] < heap[open[$1]] } ?? 0
-            let node = open.remove(at: best)
-            seen += 1
-            if store.isOffered(heap[node], key), returned.last != heap[node].id { returned.append(heap[node].id) }
-            for child in [2 * node + 1, 2 * node + 2] where child < heap.count { open.append(child) }
-        }
-        let merged = (found + returned).sorted()
+        found += heap.prefix(limit, store, key, visits: visits - seen)
+        found += retries.prefix(limit, store, key, visits: visits - seen)
+        let merged = found.sorted()
         var result: [UInt64] = []
         for id in merged where result.last != id && result.count < limit { result.append(id) }
         return result
@@ -134,9 +187,11 @@ struct ReadyList: Sendable {
     var reservedBytes: Int {
         let blocks = stretches.reduce(0) { $0 + ($1.bits?.count ?? 0) }
         let objects = stretches.reduce(0) { $0 + ($1.bits == nil ? 0 : MessageTable.objectBytes) }
-        let arrays = heap.memoryBytes + tail.capacity * 8 + stretches.capacity * MemoryLayout<Stretch>.stride
+        let arrays = heapBytes + tail.capacity * 8 + stretches.capacity * MemoryLayout<Stretch>.stride
         return blocks + objects + arrays
     }
+
+    private var heapBytes: Int { heap.entries.memoryBytes + retries.entries.memoryBytes }
 
     private func stored(at place: Int, of stretch: Int) -> Entry {
         Entry(stretch < stretches.count ? stretches[stretch].id(at: place) : tail[place])
@@ -144,12 +199,13 @@ struct ReadyList: Sendable {
 
     /// A short ready list keeps its memory: queues that are nearly empty are emptied with every message.
     private mutating func clear() {
-        guard stretches.isEmpty, tail.capacity <= 64, heap.memoryBytes <= 512 else {
+        guard stretches.isEmpty, tail.capacity <= 64, heapBytes <= 512 else {
             self = ReadyList()
             return
         }
         tail.removeAll(keepingCapacity: true)
-        while heap.popLast() != nil {}
+        while heap.entries.popLast() != nil {}
+        while retries.entries.popLast() != nil {}
         offset = 0
         stored = 0
     }
@@ -206,29 +262,26 @@ struct ReadyList: Sendable {
         }
     }
 
-    /// Looks at a few ids in the larger of the two parts, where at least half are leftovers.
+    /// Looks at a few ids in the largest of the three parts, where at least a quarter are leftovers.
     private mutating func dropLeftovers(_ store: borrowing MessageStore, _ key: Key) {
         for _ in 0..<16 {
-            if stored > heap.count {
+            if stored > max(heap.entries.count, retries.entries.count) {
                 let entry = stored(at: offset, of: head)
                 popFront()
-                if store.isOffered(entry, key) { push(entry) }
+                if store.isOffered(entry, key) { heap.push(entry) }
+            } else if heap.entries.count > retries.entries.count {
+                heap.dropLeftover(store, key)
             } else {
-                heapCursor = (heapCursor + 1) % heap.count
-                if !store.isOffered(heap[heapCursor], key) { heap.removeFromHeap(at: heapCursor, by: <) }
+                retries.dropLeftover(store, key)
             }
         }
-    }
-
-    private mutating func push(_ entry: Entry) {
-        heap.append(entry)
-        heap.siftUp(from: heap.count - 1, by: <)
     }
 
     /// All ids that are in the ready list, in order.
     private func offered(_ store: borrowing MessageStore, _ key: Key) -> [UInt64] {
         var ids: [UInt64] = []
-        for entry in heap where store.isOffered(entry, key) { ids.append(entry.id) }
+        for entry in heap.entries where store.isOffered(entry, key) { ids.append(entry.id) }
+        for entry in retries.entries where store.isOffered(entry, key) { ids.append(entry.id) }
         var stretch = head
         var place = offset
         for _ in 0..<stored {

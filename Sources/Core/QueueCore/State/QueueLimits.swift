@@ -112,7 +112,7 @@ package struct QueueLimits: Sendable, Equatable {
         case transferRepeated
         /// The source removes the letters for which the target had no room.
         case refusedLettersRemoved
-        /// A receipt delays a message that others have received since.
+        /// An earlier receipt changes the lease of a native consumer.
         case holdAfterRedelivery
         /// A restarted replica keeps messages beyond the lifetime that their queue gave them.
         case retentionNotInSnapshot
@@ -138,5 +138,15 @@ package struct QueueLimits: Sendable, Equatable {
         case neighboursDie
         /// A message that may have killed its consumer has its last attempt beside others.
         case suspectHasCompany
+        /// A retry in a standard queue comes behind all that have waited.
+        case retryWaitsForBacklog
+        /// The retries of a standard queue never give up their turn.
+        case retriesStarveBacklog
+        /// A receipt cannot change the visibility of a message that others have received since.
+        case earlierReceiptRefused
+        /// A cancelled message keeps its dedup id.
+        case cancelKeepsId
+        /// The messages of a purge keep their dedup ids.
+        case purgeKeepsIds
     }
 #endif

@@ -48,7 +48,7 @@ struct ExtraRecord: HeapRecord {
     var hasOrigin = false
     /// Whether it has blocked its group together with others, to which `nextInGroup` and `previousInGroup` then lead.
     var isInBatch = false
-    /// Whether an SQS client has failed at it, so that it comes back behind the messages that have waited.
+    /// Whether an SQS client has failed at it, so that it comes back as a retry and not at its old place.
     var isRequeued = false
     var lifetime = Lifetime.queue
     var receiver = Receiver.native
@@ -174,6 +174,8 @@ struct TenantRecord: Sendable {
     var lists: [ReadyList] = []
     /// Bit n: there is something in ready list n.
     var mask: UInt16 = 0
+    /// Bit n: the last delivery from ready list n was a retry, so its backlog goes next.
+    var backlogTurns: UInt16 = 0
     /// What it may still take in this round, in bytes.
     var deficit: Int64 = 0
     /// Messages in any state.

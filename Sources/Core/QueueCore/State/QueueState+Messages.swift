@@ -261,6 +261,7 @@ extension QueueState {
         let record = record(id)
         let queue = Slot(record.queue)
         if countsBytes { queues[queue].bytes -= store.bytes(record) }
+        if queues[queue].isDoomed, !isPlanted("purgeKeepsIds") { freeDedupID(of: record) }
         leaveQueue(record)
         if store.isRetained(record) { leaveRetention(record) }
         if record.extra != noSlot {

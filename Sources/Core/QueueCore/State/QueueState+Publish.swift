@@ -51,7 +51,7 @@ extension QueueState {
                 queues[queue].totals.duplicates += UInt64(publish.messages.count)
                 totals.duplicates += UInt64(publish.messages.count)
                 dropBodies(publish, context, into: &effects)
-                respond(.published(result.published), context, into: &effects)
+                respond(.published(result.published(marksRepetitions: rules >= .eleventh)), context, into: &effects)
                 return nil
             case .stale: return .staleSequence
             case .unknown: break
@@ -154,10 +154,10 @@ extension QueueState {
         var ids = (0..<publish.messages.count).map { Published(id: MessageID(entry: context.index, ordinal: $0)) }
         guard !publish.messages.isPlain, queues[queue].settings.dedupMilliseconds > 0 else { return ids }
         var own = LookupTable<Name, MessageID>()
-        func original(of id: Name) -> MessageID? { own[id] ?? queues[queue].dedup.find(id, at: servedTime(context)) }
+        func original(of id: Name) -> MessageID? { own[id] ?? owner(ofDedupID: id, in: queue, context) }
         for (ordinal, message) in publish.messages.detailed.enumerated() where message.dedup.byteCount > 0 {
             if let earlier = original(of: message.dedup) ?? alias(of: message, in: queue).flatMap(original) {
-                ids[ordinal] = Published(id: earlier, isDuplicate: true)
+                ids[ordinal] = Published(id: earlier, status: .duplicate)
             } else {
                 own[rememberedID(of: message, in: queue)] = ids[ordinal].id
             }

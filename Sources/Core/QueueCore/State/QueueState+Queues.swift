@@ -218,11 +218,12 @@ extension QueueState {
                 priority = mask.trailingZeroBitCount
             }
         #endif
-        return firstOffered(ReadyList.Key(queue: queue, tenant: tenant, priority: priority))
+        let list = ReadyList.Key(queue: queue, tenant: tenant, priority: priority)
+        return firstOffered(list, by: nextTurn(in: list))
     }
 
-    mutating func firstOffered(_ list: ReadyList.Key) -> UInt64 {
-        guard let id = queues[list.queue].tenants[list.tenant].lists[list.priority].first(store, list) else {
+    mutating func firstOffered(_ list: ReadyList.Key, by turn: ReadyList.Turn = .lowestRank) -> UInt64 {
+        guard let id = queues[list.queue].tenants[list.tenant].lists[list.priority].first(store, list, by: turn) else {
             invariantFailure("a ready list counts messages that it does not have")
         }
         return id
@@ -262,6 +263,7 @@ extension QueueState {
         guard record.state != .inFlight, !isLeaving(record.extra) else {
             return respond(.messageCancelled(.inFlight), context, into: &effects)
         }
+        if !isPlanted("cancelKeepsId") { freeDedupID(of: record) }
         remove(id.rawValue, into: &effects)
         queues[queue].totals.purged += 1
         totals.purged += 1

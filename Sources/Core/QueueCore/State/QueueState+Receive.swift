@@ -136,6 +136,7 @@ extension QueueState {
             if wait.maxBytes > 0, !deliveries.isEmpty, bytes + size > wait.maxBytes { break }
             bytes += size
             chargeTenant(Int(record.tenant), of: queue, bytes: size)
+            if !isFollower { passTurn(after: record) }
             if !isFollower, case let group = store.group(of: record), group != noSlot {
                 barrier = store.lowestBlocker(of: group)
             }

@@ -80,13 +80,20 @@ extension QueueState {
             carryOut(settlement, record.id, context, into: &effects)
             return .done
         }
-        guard record.state == .ready || record.state == .delayed else { return .stale }
         if milliseconds == 0, record.state == .ready { return .done }
-        guard extra.group == noSlot, number == extra.deliveries || isPlanted("holdAfterRedelivery") else {
+        let takesAnyReceipt = rules >= .eleventh && !queues[queue].isFIFO && !isPlanted("earlierReceiptRefused")
+        guard extra.group == noSlot, record.state != .dead, number == extra.deliveries || takesAnyReceipt else {
             return .stale
+        }
+        guard record.state != .inFlight else {
+            // A native consumer was promised its lease.
+            guard takesAnyReceipt, extra.receiver != .native || isPlanted("holdAfterRedelivery") else { return .stale }
+            carryOut(settlement, record.id, context, into: &effects)
+            return .done
         }
         leaveState(record.id)
         if milliseconds == 0 {
+            renewPatience(of: record.extra)
             enterReady(record.id, atFront: true)
         } else {
             enterDelayed(record.id, due: context.stamp + milliseconds)

@@ -22,6 +22,11 @@ extension QueueState {
         store.extras[extra].due = now + Self.suspectPatience << min(max(spared, 0), 10)
     }
 
+    /// Is due when a delay ends, whose time has taken the place of what `noteLoss` noted.
+    mutating func renewPatience(of extra: Slot) {
+        if rules >= .eleventh { noteLoss(of: extra, at: stamp) }
+    }
+
     /// Whether the message was lost with its consumer and has one attempt left. A queue that allows only one attempt
     /// has no suspects, since its messages must not run twice.
     func isSuspect(_ extra: Slot) -> Bool {

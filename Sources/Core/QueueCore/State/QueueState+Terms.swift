@@ -31,6 +31,25 @@ extension QueueState {
             && deadLetterLane(of: queue) ?? queues[queue].name != queues[queue].name
     }
 
+    /// Retries alternate with the backlog, so that neither waits for all of the other. A FIFO queue has the order that
+    /// Amazon's has: a group that comes back goes behind the others.
+    func nextTurn(in list: ReadyList.Key) -> ReadyList.Turn {
+        guard alternates(list.queue), !isPlanted("retryWaitsForBacklog") else { return .lowestRank }
+        return queues[list.queue].tenants[list.tenant].backlogTurns >> list.priority & 1 == 1 ? .backlog : .retries
+    }
+
+    /// Is due before a ready message is delivered.
+    mutating func passTurn(after record: MessageRecord) {
+        let (queue, tenant, bit) = (Slot(record.queue), Int(record.tenant), UInt16(1) << record.priority)
+        if store.entry(of: record).isRetry, alternates(queue), !isPlanted("retriesStarveBacklog") {
+            queues[queue].tenants[tenant].backlogTurns |= bit
+        } else {
+            queues[queue].tenants[tenant].backlogTurns &= ~bit
+        }
+    }
+
+    private func alternates(_ queue: Slot) -> Bool { rules >= .eleventh && !queues[queue].isFIFO }
+
     @inline(__always) func attemptKey(of wait: WaitRecord) -> AttemptTable.Key? {
         guard let id = wait.terms?.attempt, id.byteCount > 0 else { return nil }
         return AttemptTable.Key(lane: queues[wait.queue].name, id: id)

@@ -71,6 +71,7 @@ extension QueueState {
             store.extras[node.slot].expires = 0
             return enterDelayed(node.order, due: store.extras[node.slot].due)
         }
+        renewPatience(of: node.slot)
         // What was held back goes on where it was; what was published with a delay joins its key's end.
         if isBlocker(node.slot) { rejoin(node.slot) } else { enterReady(node.order, atFront: false) }
     }

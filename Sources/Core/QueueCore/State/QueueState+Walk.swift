@@ -134,7 +134,7 @@ extension QueueState {
         return job.refusedBy.contains(target) ? nil : target
     }
 
-    private func letter(of record: MessageRecord) -> DeadLetter? {
+    func letter(of record: MessageRecord) -> DeadLetter? {
         let dead = record.extra == noSlot ? noSlot : store.extras[record.extra].dead
         return dead == noSlot ? nil : deads[dead].letter
     }

@@ -9,7 +9,8 @@ package import SynclinePrimitives
 ///
 /// **Order.** A queue shares itself out among its tenants by deficit round robin over bytes (Shreedhar and Varghese,
 /// SIGCOMM'95); a tenant's messages go by priority, and within a priority by id. What comes back takes its old place,
-/// unless an SQS client has failed at it. Such a message is *requeued*: it ranks as if it had just been published.
+/// unless an SQS client has failed at it. Such a message is *requeued*: it ranks as if it had just been published,
+/// and outside FIFO queues it also gets every other delivery, in turn with the other retries.
 ///
 /// **Keys.** Of each ordering key only the first message stands in a ready list, and none while one is in flight or
 /// held back by a nack or return with a delay. A message joins the end of its key's order when it first becomes ready,

@@ -27,6 +27,8 @@ extension Replica {
                 }
             } else if response.hasSettings, !supports(.rules(.eighth), at: node) {
                 found.answer.response = response.withoutPerKey
+            } else if let older = response.withoutRepetitions, !supports(.rules(.eleventh), at: node) {
+                found.answer.response = older
             }
             reply(found, id, to: node, &effects)
         case .access(let response): reply(.answer(.access(response)), id, to: node, &effects)

@@ -148,7 +148,9 @@ extension QueueModel {
         )
         if let key = publish.producer, let known = result(key, lane) {
             probes.append(.publishRepeated)
-            let expected = known.map { Published(id: $0, isDuplicate: true) }
+            let expected = known.map {
+                Published(id: $0.id, status: $0.isDuplicate || rules < .eleventh ? .duplicate : .repeated)
+            }
             violations.expect(ids == expected, .queueDedup, report("this sequence was \(expected)", step))
             return
         }
@@ -162,7 +164,7 @@ extension QueueModel {
                 store(message, published.id, lane, step)
             }
         }
-        if let key = publish.producer { remember(key, ids.map(\.id), lane) }
+        if let key = publish.producer { remember(key, ids, lane) }
     }
 
     private mutating func store(_ message: PublishMessage, _ id: MessageID, _ lane: Int, _ step: Step) {
@@ -194,22 +196,33 @@ extension QueueModel {
             guard message.dedup.byteCount > 0, lanes[lane].settings.dedupMilliseconds > 0 else {
                 return Published(id: id)
             }
-            if let known = lanes[lane].dedup[message.dedup], known.expires > step.stamp - paused {
-                return Published(id: known.id, isDuplicate: true)
+            if let known = lanes[lane].dedup[message.dedup], known.expires > step.stamp - paused,
+                !hasFreedID(known.id, in: lane)
+            {
+                return Published(id: known.id, status: .duplicate)
             }
             if let earlier = own.first(where: { $0.name == message.dedup }) {
-                return Published(id: earlier.id, isDuplicate: true)
+                return Published(id: earlier.id, status: .duplicate)
             }
             own.append((message.dedup, id))
             return Published(id: id)
         }
     }
 
-    private func result(_ key: ProducerSequence, _ lane: Int) -> [MessageID]? {
+    /// Whether the message was cancelled or purged, in this lane or as a dead letter of it.
+    private func hasFreedID(_ id: MessageID, in lane: Int) -> Bool {
+        guard let since = freesIDsSince, let message = message(id), message.place == .gone(.purged) else {
+            return false
+        }
+        let home = message.letter?.origin ?? lanes[message.lane].name
+        return home == lanes[lane].name && (message.swept ?? since) >= since
+    }
+
+    private func result(_ key: ProducerSequence, _ lane: Int) -> [Published]? {
         lanes[lane].producers[key.producer]?.results.first { $0.sequence == key.sequence }?.ids
     }
 
-    private mutating func remember(_ key: ProducerSequence, _ ids: [MessageID], _ lane: Int) {
+    private mutating func remember(_ key: ProducerSequence, _ ids: [Published], _ lane: Int) {
         var producer = lanes[lane].producers[key.producer] ?? Producer()
         producer.results.append((key.sequence, ids))
         if producer.results.count > QueueLimits.rememberedResults {

@@ -75,7 +75,8 @@ extension QueueModel {
         }
         if settlement == .remove || settlement == .hold(milliseconds: 0) && message.place == .ready { return .done }
         let isWaiting = message.place == .ready || message.place == .delayed
-        return isWaiting && message.content.key == "" && message.deliveries == receipt.delivery ? .done : .stale
+        let mayHold = rules >= .eleventh || message.deliveries == receipt.delivery
+        return isWaiting && message.content.key == "" && mayHold ? .done : .stale
     }
 
     private mutating func carryOut(

@@ -77,7 +77,7 @@ struct QueueModel {
     }
 
     struct Producer {
-        var results: [(sequence: UInt64, ids: [MessageID])] = []
+        var results: [(sequence: UInt64, ids: [Published])] = []
         var floor: UInt64 = 0
     }
 
@@ -144,6 +144,8 @@ struct QueueModel {
     var endedTransfers: [(id: MessageID, hasLeft: Bool)] = []
     var probes: [Probe] = []
     private(set) var rules = RuleSet.first
+    /// The entry from which on a cancel or a purge frees dedup ids.
+    private(set) var freesIDsSince: LogIndex?
 
     private(set) var liveCount = 0
     private var unswept = 0
@@ -182,6 +184,7 @@ struct QueueModel {
         redrivenFrom = []
         probes.removeAll(keepingCapacity: true)
         (endedTransfers, rules) = ([], state.rules)
+        if rules >= .eleventh, freesIDsSince == nil { freesIDsSince = outcome.index }
         let effects = outcome.queueEffects
         if case .rules = outcome.envelope.command, !exchange(&hasRules, with: true) {
             for lane in lanes.indices where lanes[lane].settings.isPlain { lanes[lane].isUndeclared = true }

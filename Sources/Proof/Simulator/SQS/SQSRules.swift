@@ -4,20 +4,23 @@ import SynclineQueueCore
 import SynclineReplica
 
 /// The promises of SQS that one shard's log shows: the order of FIFO groups, the place of a message that has failed,
-/// and the repetition of receives.
+/// changes of visibility, and the repetition of receives.
 struct SQSRules {
     /// The receipts of each attempt id, by lane and id, and the receipts that any command has named.
     private var attempts = LookupTable<[Name], [Receipt]>()
     private var named = LookupTable<Receipt, Bool>()
     private var receives = LookupTable<RequestID, Receive>()
-    /// The entry of each message's latest delivery, by shard and id.
-    private var lastDelivered = LookupTable<[UInt64], LogIndex>()
+    /// Whether each lane's latest delivery was a retry.
+    private var hasRetried = LookupTable<Name, Bool>()
 
     /// `state` is that after the entry.
     mutating func apply(_ outcome: Witness.Outcome, _ state: QueueState, _ violations: inout ViolationLog) {
         guard case .queue(let command) = outcome.envelope.command, !outcome.isDuplicate else { return }
         if case .receive(let receive) = command { receives[outcome.envelope.request] = receive }
-        if case .settle(let settle) = command { for receipt in settle.receipts { named[receipt] = true } }
+        if case .settle(let settle) = command {
+            for receipt in settle.receipts { named[receipt] = true }
+            checkVisibility(after: settle, outcome, state, &violations)
+        }
         for case (let request, .received(let deliveries)) in outcome.queueEffects.responses {
             guard let receive = receives[request] else { continue }
             let isRepeated = checkAttempt(
@@ -29,10 +32,7 @@ struct SQSRules {
             )
             guard !isRepeated else { continue }
             checkOrder(of: deliveries.map(\.id), leaving: receive.queue, state, &violations)
-            for delivery in deliveries {
-                checkNobodyIsPassed(by: delivery, of: receive.queue, state, &violations)
-                lastDelivered[delivery.shardAndID] = outcome.index
-            }
+            for delivery in deliveries { checkTurn(of: delivery, from: receive.queue, state, &violations) }
         }
         for (lane, ticket) in state.transfers where ticket == outcome.index {
             guard let transfer = state.transfer(from: lane, date: { $0 }), !transfer.publish.declares else { continue }
@@ -68,19 +68,44 @@ struct SQSRules {
         return earlier.first == receipts.first
     }
 
-    /// A message that has failed comes again only after those that waited while it was out. One without attempts left
-    /// keeps its place, so this looks at the standard queue that never has a redrive policy.
-    private func checkNobodyIsPassed(
-        by delivery: Delivery,
-        of lane: Name,
+    /// Retries and the backlog take turns while both have messages. A message without attempts left keeps its place, so
+    /// this looks at the standard queue that never has a redrive policy.
+    private mutating func checkTurn(
+        of delivery: Delivery,
+        from lane: Name,
         _ state: QueueState,
         _ violations: inout ViolationLog
     ) {
-        guard lane.text.hasPrefix(SQSUsers.pairs[0].dead.text), delivery.attempt > 1,
-            let since = lastDelivered[delivery.shardAndID],
-            let passed = state.messages(in: lane, [.ready]).first(where: { $0.deliveries == 0 && $0.id.entry < since })
+        guard state.rules >= .eleventh, lane.text.hasPrefix(SQSUsers.pairs[0].dead.text) else { return }
+        let isRetry = delivery.attempt > 1
+        guard exchange(&hasRetried[lane], with: isRetry) == isRetry,
+            let passed = state.messages(in: lane, [.ready]).first(where: { ($0.failures > 0) != isRetry })
         else { return }
-        violations.report(.queueOrder, "message \(delivery.id) has failed, and leaves \(lane) before \(passed.id)")
+        violations.report(.queueOrder, "message \(delivery.id) leaves \(lane), where it is the turn of \(passed.id)")
+    }
+
+    /// In a standard queue, any receipt of a message changes its visibility.
+    private func checkVisibility(
+        after settle: Settle,
+        _ outcome: Witness.Outcome,
+        _ state: QueueState,
+        _ violations: inout ViolationLog
+    ) {
+        guard state.rules >= .eleventh, !LaneMap.isFIFO(settle.queue), case .hold(let time) = settle.settlement,
+            let id = settle.receipts.first?.message, let view = QueueModel.view(of: id, in: settle.queue, state),
+            view.state != .dead
+        else { return }
+        var isDone = false
+        var isVisible = view.state == .ready
+        for (_, response) in outcome.queueEffects.responses {
+            if case .settled(let outcomes) = response { isDone = outcomes[0] == .done }
+            if case .received(let taken) = response, taken.contains(where: { $0.id == id }) { isVisible = true }
+        }
+        violations.expect(
+            isDone && (time == 0 ? isVisible : !isVisible && view.due == state.stamp + time),
+            .queueReceipts,
+            "message \(id) of \(settle.queue) was to be hidden for \(time) ms from \(state.stamp), and is \(view)"
+        )
     }
 
     /// Ids rise in the order of arrival. So the messages of a group leave by rising ids, ahead of all that stay, and
@@ -122,8 +147,4 @@ extension QueueState {
             return []
         }
     }
-}
-
-extension Delivery {
-    fileprivate var shardAndID: [UInt64] { [UInt64(receipt.shard.rawValue), id.rawValue] }
 }

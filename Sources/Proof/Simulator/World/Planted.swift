@@ -32,6 +32,11 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "letters-stranded", scenario: "sqs", checker: .queueReach, seeds: 100, knownSeed: 11),
         PlantedBug(name: "attempt-ignored", scenario: "sqs", checker: .queueDelivery, seeds: 100),
         PlantedBug(name: "failure-keeps-place", scenario: "sqs", checker: .queueOrder, seeds: 20),
+        PlantedBug(name: "retry-waits-for-backlog", scenario: "sqs", checker: .queueOrder, seeds: 20),
+        PlantedBug(name: "retries-starve-backlog", scenario: "sqs", checker: .queueOrder, seeds: 20),
+        PlantedBug(name: "earlier-receipt-refused", scenario: "sqs", checker: .queueReceipts, seeds: 20),
+        PlantedBug(name: "cancel-keeps-id", scenario: "queues", checker: .queueDedup, seeds: 100),
+        PlantedBug(name: "purge-keeps-ids", scenario: "queues", checker: .queueDedup, seeds: 100),
         PlantedBug(name: "batch-passes-flight", scenario: "sqs", checker: .queueOrder, seeds: 20),
         PlantedBug(name: "neighbours-die", scenario: "crashing-workers", checker: .queueDelivery, seeds: 20),
         PlantedBug(

@@ -120,12 +120,14 @@ package struct QueueMessageID: Hashable, Sendable, CustomStringConvertible {
 /// A message that a publish stored, or had stored before.
 package struct PublishedMessage: Equatable, Sendable {
     package var id: QueueMessageID
-    package var isDuplicate: Bool
+    package var status: PublishStatus
 
     init(_ published: Published, lane: Int) {
         id = QueueMessageID(lane: UInt16(clamping: lane), id: published.id)
-        isDuplicate = published.isDuplicate
+        status = published.status
     }
+
+    package var isDuplicate: Bool { status != .stored }
 }
 
 /// A delivery with its body.
