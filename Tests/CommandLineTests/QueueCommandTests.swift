@@ -89,6 +89,14 @@ struct QueueCommandTests {
         #expect(guarded.error as? Status == .failure)
     }
 
+    @Test("publish with an id works at a node that does not know offers")
+    func publishAtOlderNode() async throws {
+        let result = try await run("publish", "orders", "hi", "--id", "x") { words in
+            words[0] == "QUEUE.OFFER" ? .error("ERR unknown command 'QUEUE.OFFER'") : .bulk("7-0")
+        }
+        #expect(result.error == nil && result.sent.last?.hasPrefix("QUEUE.PUBLISH orders hi ID x ") == true)
+    }
+
     @Test("receive: prints, acknowledges when asked, and says by its status that there was nothing")
     func receive() async throws {
         let message = "*1\r\n%4\r\n+id\r\n+7-0\r\n+receipt\r\n+r1\r\n+body\r\n+hi\r\n+attempts\r\n:1\r\n"

@@ -304,7 +304,7 @@ struct QueueCodecTests {
     @Test("bytes and bounds are those of the released version") func releasedFormat() {
         #expect(formatPin(Self.commands, QueueCommand.encode, QueueCommand.init(decoding:)) == "6af8ede9 c58d5064")
         #expect(formatPin(Self.queries, QueueQuery.encode, QueueQuery.init(decoding:)) == "b1bbef59 b403a289")
-        #expect(formatPin(Self.responses, QueueResponse.encode, QueueResponse.init(decoding:)) == "f7e5d197 1aca6418")
+        #expect(formatPin(Self.responses, QueueResponse.encode, QueueResponse.init(decoding:)) == "f7e5d197 3781d71b")
         let state = Self.richWorld(.fifth).state
         #expect(formatPin([state], QueueState.encode, { try QueueState(decoding: &$0) }) == "981c37ab e543611f")
     }

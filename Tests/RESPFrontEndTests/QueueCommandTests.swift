@@ -188,6 +188,18 @@ struct QueueCommandTests {
         #expect(unknown == .error("NOQUEUE queue 'gone' does not exist"))
     }
 
+    @Test("an offer says whether its message was stored", arguments: [2, 3])
+    func offer(version: Int) throws {
+        let talk = try QueueTalk(protocol: version)
+        let answers = try [1, 1, 2, 2].map {
+            try talk.ask("QUEUE.OFFER", "q", "body", "ID", "d", "PRODUCER", "p", "SEQUENCE", "\($0)")
+        }
+        #expect(answers.map { $0["status"]?.string } == ["stored", "repeated", "duplicate", "duplicate"])
+        let id = try #require(try talk.ask("QUEUE.PUBLISH", "q", "other", "ID", "d").string)
+        #expect(answers.allSatisfy { $0["id"]?.string == id })
+        #expect(try talk.ask("QUEUE.OFFER", "q", "plain")["status"]?.string == "stored")
+    }
+
     @Test("single messages are looked at, cancelled and redriven")
     func messages() throws {
         let talk = try QueueTalk(protocol: 3)
@@ -356,6 +368,6 @@ struct QueueCommandTests {
         let docs = try talk.ask("COMMAND", "DOCS", "queue.publish")["queue.publish"]
         #expect(docs?["group"]?.string == "queue")
         #expect(docs?["arguments"]?.elements?.contains { $0["token"]?.string == "KEY" } == true)
-        #expect(CommandTable.shared.commands.count { $0.family == .queue } == 28)
+        #expect(CommandTable.shared.commands.count { $0.family == .queue } == 29)
     }
 }

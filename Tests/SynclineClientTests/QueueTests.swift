@@ -65,6 +65,22 @@ struct QueueTests {
         #expect(words[0][words[0].count - 3] == words[1][words[1].count - 3])
     }
 
+    @Test("an offer tells a duplicate from the client's own repetition")
+    func offer() async throws {
+        let words = try await sent { words in
+            .bytes("%2\r\n+id\r\n+7-0\r\n+status\r\n+\(words[2])\r\n")
+        } _: { queue in
+            let one = try await queue.offer(OutgoingMessage("duplicate"))
+            #expect(one == Publication(id: "7-0", isDuplicate: true))
+            let results = await queue.offer(
+                contentsOf: ["stored", "duplicate", "repeated"].map { OutgoingMessage($0) }
+            )
+            let duplicates = try results.map { try $0.get().isDuplicate }
+            #expect(duplicates == [false, true, false])
+        }
+        #expect(words.allSatisfy { $0[0] == "QUEUE.OFFER" } && words.map(\.last) == ["1", "2", "3", "4"])
+    }
+
     @Test("a publish whose answer is lost is sent again under the same number; numbers are a queue's own")
     func publishAgain() async throws {
         let breaks = Mutex(2)

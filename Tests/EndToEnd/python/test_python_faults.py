@@ -6,7 +6,7 @@ import os
 import socket
 
 import pytest
-from syncline import LockLost, OutcomeUnknown, State, Unavailable
+from syncline import Duplicate, LockLost, OutcomeUnknown, State, Unavailable
 
 from harness import DEADLINE, HOST, eventually, free_port
 from support.fenced_counter import count_under_faults
@@ -25,6 +25,16 @@ def test_a_lost_or_malformed_answer_is_asked_for_again_and_acts_once(cluster, co
                 client.queue(name).publish("once")
             assert is_free(cluster[1], name) and session.state is not State.LOST and not relay.spoiled
     assert client.call("QUEUE.STATS", name)["ready"] == len(SPOILED) <= relay.count(b"QUEUE.PUBLISH") / 2
+
+
+def test_a_lost_answer_neither_makes_nor_hides_a_duplicate(connect, relay, name):
+    queue = connect(relay).queue(name)
+    relay.spoiled[b"QUEUE.OFFER"] = None
+    first = queue.publish("once", id="1", unique=True)
+    relay.spoiled[b"QUEUE.OFFER"] = None
+    with pytest.raises(Duplicate, match=first):
+        queue.publish("again", id="1", unique=True)
+    assert relay.count(b"QUEUE.OFFER") >= 4
 
 
 def test_not_done_is_told_from_unknown(cluster, connect, relay, name):

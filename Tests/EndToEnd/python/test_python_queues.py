@@ -11,7 +11,7 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 import syncline.asyncio
-from syncline import LeaseLost, Refused, Reject
+from syncline import Duplicate, LeaseLost, Refused, Reject
 
 from harness import DEADLINE, eventually
 from support.locks import outlast
@@ -38,6 +38,16 @@ def test_every_option_of_a_publish_takes_effect(client, name):
         reaches(client, name, acked_total=1, delayed=2, ready=0)
     assert [(each.id, each.body, each.key, each.priority, each.headers) for each in seen] == [
         (first, body, "k", 9, {"é": b"\0"})]
+
+
+def test_a_unique_publish_raises_for_a_duplicate(client, name):
+    queue = client.queue(name)
+    for options in {"id": "1"}, {"producer": "p", "sequence": 1}:
+        first = queue.publish("first", unique=True, **options)
+        with pytest.raises(Duplicate, match=f"message {first}") as caught:
+            queue.publish("again", unique=True, **options)
+        assert pickle.loads(pickle.dumps(caught.value)).id == first
+    assert queue.stats()["ready"] == 2
 
 
 def test_a_datetime_says_when_a_message_is_due(client, name):

@@ -29,6 +29,20 @@ public struct QueueHeader: Sendable, Hashable {
     public var text: String? { String(validating: value, as: UTF8.self) }
 }
 
+/// What became of a message that was offered to a queue.
+public struct Publication: Sendable, Hashable {
+    /// The message's id or, for a duplicate, that of the first message.
+    public let id: String
+    /// Whether the message was not stored, because another one has its ``OutgoingMessage/id``. The client's own
+    /// repetition after a lost answer does not make a duplicate.
+    public let isDuplicate: Bool
+
+    public init(id: String, isDuplicate: Bool = false) {
+        self.id = id
+        self.isDuplicate = isDuplicate
+    }
+}
+
 /// A message to be published.
 public struct OutgoingMessage: Sendable, Hashable {
     /// The body may be any bytes, or none, and is delivered unchanged. The cluster's default limit is 1 MiB.
@@ -42,7 +56,7 @@ public struct OutgoingMessage: Sendable, Hashable {
     /// The message is dropped if nobody receives it within this time (at most 366 days). Nil uses the queue's setting.
     public var ttl: Duration?
     /// Your own id, of at most 512 bytes. A second message with the same id within the queue's dedup window is not
-    /// stored, and its publish returns the id of the first.
+    /// stored, and its publish returns the id of the first. ``Queue/offer(_:)`` says when that has happened.
     public var id: String?
     public var headers: [QueueHeader] = []
     /// The tenant's name, of at most 128 bytes. Tenants share a queue fairly, however much each publishes.

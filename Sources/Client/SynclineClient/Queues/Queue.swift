@@ -65,14 +65,12 @@ public struct Queue: Sendable {
     ///   message may or may not be in the queue.
     @discardableResult
     public func publish(_ message: OutgoingMessage) async throws(SynclineError) -> String {
-        let sequencer = client.identity.sequencer(of: name)
-        let number = await sequencer.begin()
-        defer { sequencer.finish(number) }
-        let command = publishCommand(message, number)
-        // The lock may have passed on since a first sending was carried out.
-        let doubtful: SynclineError.Code? = message.lock == nil ? nil : .fenced
-        let reply = try await client.queues.call([command], doubtful: doubtful)[0].get()
-        return try Reply.text(reply.value, "QUEUE.PUBLISH")
+        try await Reply.text(send(message, as: "QUEUE.PUBLISH"), "QUEUE.PUBLISH")
+    }
+
+    /// Publishes a message like ``publish(_:)-swift.method``, and also says whether it was taken for a duplicate.
+    public func offer(_ message: OutgoingMessage) async throws(SynclineError) -> Publication {
+        try await Reply.publication(send(message, as: "QUEUE.OFFER"))
     }
 
     /// Publishes many messages over one connection without waiting for each, in the order given.
@@ -82,8 +80,33 @@ public struct Queue: Sendable {
     ///
     /// - Returns: for each message its id, or why it failed.
     public func publish(contentsOf messages: [OutgoingMessage]) async -> [Result<String, SynclineError>] {
+        await send(messages, as: "QUEUE.PUBLISH") { value throws(SynclineError) in
+            try Reply.text(value, "QUEUE.PUBLISH")
+        }
+    }
+
+    /// Publishes many messages like ``publish(contentsOf:)``, and also says which were taken for duplicates.
+    public func offer(contentsOf messages: [OutgoingMessage]) async -> [Result<Publication, SynclineError>] {
+        await send(messages, as: "QUEUE.OFFER", read: Reply.publication)
+    }
+
+    private func send(_ message: OutgoingMessage, as verb: String) async throws(SynclineError) -> RESPValue {
         let sequencer = client.identity.sequencer(of: name)
-        var results: [Result<String, SynclineError>] = []
+        let number = await sequencer.begin()
+        defer { sequencer.finish(number) }
+        let command = publishCommand(verb, message, number)
+        // The lock may have passed on since a first sending was carried out.
+        let doubtful: SynclineError.Code? = message.lock == nil ? nil : .fenced
+        return try await client.queues.call([command], doubtful: doubtful)[0].get().value
+    }
+
+    private func send<Answer>(
+        _ messages: [OutgoingMessage],
+        as verb: String,
+        read: (RESPValue) throws(SynclineError) -> Answer
+    ) async -> [Result<Answer, SynclineError>] {
+        let sequencer = client.identity.sequencer(of: name)
+        var results: [Result<Answer, SynclineError>] = []
         results.reserveCapacity(messages.count)
         while results.count < messages.count {
             var numbers = [await sequencer.begin()]
@@ -92,16 +115,16 @@ public struct Queue: Sendable {
             }
             defer { for number in numbers { sequencer.finish(number) } }
             let chunk = messages[results.count..<results.count + numbers.count]
-            let commands = zip(chunk, numbers).map { publishCommand($0, $1) }
+            let commands = zip(chunk, numbers).map { publishCommand(verb, $0, $1) }
             results += await client.queues.call(commands).map { reply in
-                Result { () throws(SynclineError) in try Reply.text(reply.get().value, "QUEUE.PUBLISH") }
+                Result { () throws(SynclineError) in try read(reply.get().value) }
             }
         }
         return results
     }
 
-    private func publishCommand(_ message: OutgoingMessage, _ number: UInt64) -> Command {
-        var command = self.command("QUEUE.PUBLISH", storing: message)
+    private func publishCommand(_ verb: String, _ message: OutgoingMessage, _ number: UInt64) -> Command {
+        var command = self.command(verb, storing: message)
         command.append(fence: message.lock)
         command.append("PRODUCER", client.identity.producer, "SEQUENCE", "\(number)")
         return command
@@ -156,7 +179,7 @@ public struct Queue: Sendable {
         try await change(Command("QUEUE.RESUME", name, side.rawValue.uppercased()))
     }
 
-    /// Removes every message in every state. The request is not resent if its answer is lost.
+    /// Removes every message in every state, and frees their ids. The request is not resent if its answer is lost.
     ///
     /// - Returns: how many there were.
     @discardableResult
@@ -203,7 +226,8 @@ public struct Queue: Sendable {
         try await client.queues.find(Command("QUEUE.GET", name, id)).map(Reply.peekedMessage)
     }
 
-    /// Removes a message that no consumer has. The request is not resent if its answer is lost.
+    /// Removes a message that no consumer has, and frees its ``OutgoingMessage/id``. The request is not resent if its
+    /// answer is lost.
     public func cancel(_ id: String) async throws(SynclineError) -> CancelOutcome {
         do throws(SynclineError) {
             return try await client.queues.count(Command("QUEUE.CANCEL", name, id), repeatable: .no) == 0

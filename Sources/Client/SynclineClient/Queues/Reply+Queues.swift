@@ -3,6 +3,13 @@ import NIOCore
 import SynclineRESP
 
 extension Reply {
+    static func publication(_ value: RESPValue) throws(SynclineError) -> Publication {
+        guard let id = value["id"]?.string, let status = value["status"]?.string else {
+            throw unexpected("QUEUE.OFFER")
+        }
+        return Publication(id: id, isDuplicate: status == "duplicate")
+    }
+
     static func deliveries(_ value: RESPValue, from queue: Queue) throws(SynclineError) -> [QueueMessage] {
         if value.isNull { return [] }
         return try list(value, "QUEUE.RECEIVE").map { item throws(SynclineError) in try delivery(item, from: queue) }

@@ -85,6 +85,7 @@ enum MessageOperations {
             .answers(PeekedMessage.view) { if case .message(let message) = $0 { message } else { nil } }
             .absent(when: "the queue has no such message") { try noMessage($0[anyID]) },
         QueueDefinition("cancelMessage", "Removes a message that is not in flight and tells whether it existed.")
+            .note("Its deduplication id is free again.")
             .command("QUEUE.CANCEL", "write").route(.delete, "/v1/queues/{name}/messages/{id}").everywhere
             .takes([name, id]) { try .cancel($0[name], $0[id]) }
             .answersRESP(Bool.view, isCancelled)

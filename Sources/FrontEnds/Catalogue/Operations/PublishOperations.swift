@@ -62,6 +62,7 @@ package enum PublishOperations {
     static let all: [QueueDefinition] = [
         QueueDefinition("publish", "Stores a message on the disks of a majority and returns its id.")
             .note("A duplicate gets the id of the message that was stored first.")
+            .note("`QUEUE.OFFER` says whether that has happened, and so does `duplicates` in HTTP's answer.")
             .note("By HTTP, a body of a type such as `text/plain`, or no body at all, is the message itself.")
             .note("Only then do the other fields stand in the query, with objects as JSON text.")
             .command("QUEUE.PUBLISH", "write")
@@ -74,6 +75,14 @@ package enum PublishOperations {
             }
             .status(409, "The queue is full or paused, or the lock's token is out of date. Nothing was stored.")
             .status(413, "The message is too large. Nothing was stored."),
+        QueueDefinition("offer", "Does what `QUEUE.PUBLISH` does, and also says whether it has stored the message.")
+            .note("The status is `duplicate` if another message has its `ID`, and the answer has that message's id.")
+            .note("It is `repeated` if an earlier sending with the same `PRODUCER` and `SEQUENCE` has stored it.")
+            .command("QUEUE.OFFER", "write")
+            .takes([name] + parts + [lock, producer, declares], publish)
+            .answersRESP(.pair(.named("id", QueueMessageID.view), .named("status", PublishStatus.view))) {
+                if case .published(let all) = $0 { all.first.map { ($0.id, $0.status) } } else { nil }
+            },
         QueueDefinition("publishMany", "Stores several messages, all or none in each lane, and returns their ids.")
             .command("QUEUE.PUBLISHMANY", "write")
             .takes([name, bodies]) { given in

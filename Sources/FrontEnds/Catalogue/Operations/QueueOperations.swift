@@ -68,6 +68,7 @@ package enum QueueOperations {
             .takes([name]) { try .delete($0[name]) }
             .answers(.single(.number("messages_removed"))) { if case .deleted(let count) = $0 { count } else { nil } },
         QueueDefinition("purgeQueue", "Removes the messages in all states and returns how many there were.")
+            .note("Their deduplication ids are free again.")
             .command("QUEUE.PURGE", "write").route(.post, "/v1/queues/{name}/purge").everywhere
             .takes([name]) { try .purge($0[name]) }
             .answers(.single(.number("messages_removed"))) { if case .purged(let count) = $0 { count } else { nil } },

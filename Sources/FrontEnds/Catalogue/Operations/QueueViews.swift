@@ -148,6 +148,8 @@ extension ReturnCause: Worded {}
 
 extension DeadCause: Worded {}
 
+extension PublishStatus: Worded {}
+
 extension SettleOutcome: Worded {}
 
 extension Overflow: Worded {}

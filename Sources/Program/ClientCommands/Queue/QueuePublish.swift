@@ -19,7 +19,8 @@ struct QueuePublish: QueueSubcommand {
             `-`, one message is read unchanged from standard input and may contain any bytes. With --lines, each \
             non-empty line is a message, and UTF-16 and UTF-32 are converted to UTF-8. Messages are stored in the \
             order given. If one fails, the command stops reading and reports which were stored. A trace context in \
-            TRACEPARENT and TRACESTATE is added to the headers.
+            TRACEPARENT and TRACESTATE is added to the headers. If --id makes the message a duplicate, the command \
+            prints the first message's id and succeeds, and says so on standard error, or in `duplicates` of its JSON.
             """
     )
 
@@ -82,6 +83,7 @@ struct QueuePublish: QueueSubcommand {
 
     func run(queue: Queue) async throws {
         let pattern = try pattern()
+        if id != nil { return show(try await offer(pattern, to: queue)) }
         var report = PublishReport(unit: lines ? "line" : "message", keepsIDs: connection.output == .json)
         do {
             if lines {
@@ -90,8 +92,7 @@ struct QueuePublish: QueueSubcommand {
                     try await publish(batch.map { ($0.number, $0.bytes) }, like: pattern, to: queue, &report)
                 }
             } else {
-                let bodies = bodies == ["-"] ? [try StandardInput().all()] : bodies.map { Array($0.utf8) }
-                let numbered = bodies.enumerated().map { ($0 + 1, $1) }
+                let numbered = try givenBodies().enumerated().map { ($0 + 1, $1) }
                 try await publish(numbered, like: pattern, to: queue, &report)
             }
         } catch {
@@ -100,6 +101,33 @@ struct QueuePublish: QueueSubcommand {
             throw error
         }
         if connection.output == .json { Console.out(JSONText.encode(["ids": report.ids])) }
+    }
+
+    private func givenBodies() throws -> [[UInt8]] {
+        bodies == ["-"] ? [try StandardInput().all()] : bodies.map { Array($0.utf8) }
+    }
+
+    /// Publishes the one message that has an id.
+    private func offer(_ pattern: OutgoingMessage, to queue: Queue) async throws -> Publication {
+        var message = pattern
+        message.body = try givenBodies()[0]
+        let result = await queue.offer(contentsOf: [message])[0]
+        guard case .failure(let error) = result, error.message.hasPrefix("unknown command") else {
+            return try result.get()
+        }
+        // A script must go on working while the nodes are upgraded.
+        Console.note("warning: this node has not been upgraded, and does not say whether a message is a duplicate")
+        let id = try await queue.publish(message)
+        return Publication(id: id)
+    }
+
+    private func show(_ result: Publication) {
+        let duplicates = result.isDuplicate ? [result.id] : []
+        guard connection.output == .table else {
+            return Console.out(JSONText.encode(["ids": [result.id], "duplicates": duplicates]))
+        }
+        Console.out(result.id)
+        if result.isDuplicate { Console.note("the message was not stored, because \(result.id) has the same --id") }
     }
 
     private func pattern() throws -> OutgoingMessage {

@@ -28,6 +28,16 @@ extension ReturnCause {
     }
 }
 
+extension PublishStatus {
+    package var word: String {
+        switch self {
+        case .stored: "stored"
+        case .duplicate: "duplicate"
+        case .repeated: "repeated"
+        }
+    }
+}
+
 extension DeadCause {
     package var word: String {
         switch self {

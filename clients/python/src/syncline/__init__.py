@@ -5,6 +5,7 @@ from ._base import Leader
 from ._core.errors import (
     AccessError,
     Deadlock,
+    Duplicate,
     Error,
     LeaseLost,
     LockLost,
@@ -20,6 +21,7 @@ from ._threaded import Client, Grant, Lock, Queue, Session, Worker
 __version__ = "0.15.0"
 
 __all__ = [
-    "AccessError", "Client", "Deadlock", "Error", "Grant", "Leader", "LeaseLost", "Lock", "LockLost", "Message",
-    "NotAcquired", "OutcomeUnknown", "Queue", "Refused", "Reject", "Session", "State", "Unavailable", "Worker",
+    "AccessError", "Client", "Deadlock", "Duplicate", "Error", "Grant", "Leader", "LeaseLost", "Lock", "LockLost",
+    "Message", "NotAcquired", "OutcomeUnknown", "Queue", "Refused", "Reject", "Session", "State", "Unavailable",
+    "Worker",
 ]

@@ -12,8 +12,8 @@ from ._blocks import BaseGrant
 from ._core import arguments
 from ._core.arguments import Span, milliseconds
 from ._core.connection import Command, expect, number, record, string
-from ._core.errors import UNANSWERED, Error, LeaseLost, Refused, has_code
-from ._core.messages import Message, header_words, reason_words
+from ._core.errors import UNANSWERED, Duplicate, Error, LeaseLost, Refused, has_code
+from ._core.messages import Message, header_words, read_offer, reason_words
 from ._core.nodes import Retries
 from ._core.worker import PASSING, BaseWorker, Spawn
 from ._io.waits import now
@@ -70,11 +70,13 @@ class BaseQueue:
     async def _publish(self, body: str | bytes, *, key: str = "", delay: Span | datetime = 0,
                        at: float | datetime | None = None, priority: int = 0, ttl: Span = 0, tenant: str = "",
                        id: str = "", headers: Mapping[str, str | bytes] | None = None, lock: BaseGrant | None = None,
-                       producer: str | None = None, sequence: int | None = None, declare: bool = True) -> str:
+                       producer: str | None = None, sequence: int | None = None, declare: bool = True,
+                       unique: bool = False) -> str:
         """Stores a message once, however often it has to be sent, and returns its id.
 
         The options are those of QUEUE.PUBLISH in seconds, and `at` counts from 1970. `producer` and `sequence` replace
-        the client's own numbers, for a program that repeats a publish after its restart.
+        the client's own numbers, for a program that repeats a publish after its restart. A duplicate gets the first
+        message's id, or with `unique` raises `Duplicate`.
         """
         at = at.timestamp() if isinstance(at, datetime) else at
         options: dict[str, str | int] = {
@@ -96,10 +98,17 @@ class BaseQueue:
             options["PRODUCER"] = arguments.text("producer", producer)
             options["SEQUENCE"] = arguments.integer("sequence", sequence, 1, 2 ** 63 - 1)
         command: Command = [
-            "QUEUE.PUBLISH", self.name, arguments.data("body", body), *header_words({} if headers is None else headers),
+            "QUEUE.OFFER" if unique else "QUEUE.PUBLISH", self.name, arguments.data("body", body),
+            *header_words({} if headers is None else headers),
             *(word for option in options.items() if option[1] for word in option), *([] if declare else ["NODECLARE"])]
         cluster = self._client._cluster()
-        return await (cluster.publish(command) if producer is None else cluster.queues.call(command, string))
+        if not unique:
+            return await cluster.publish(command, string, is_numbered=producer is not None)
+        first, status = await cluster.publish(command, read_offer, is_numbered=producer is not None)
+        # Under the client's own numbers, a repetition is that of this call after a lost answer.
+        if status == "duplicate" or (status == "repeated" and producer is not None):
+            raise Duplicate(first)
+        return first
 
     async def _publish_many(self, bodies: Iterable[str | bytes]) -> list[str]:
         """Stores up to 4,096 messages with one request, which is not repeated after a lost answer."""

@@ -5,14 +5,15 @@ import itertools
 import os
 import secrets
 import socket
-from typing import Any
+from collections.abc import Callable
+from typing import Any, TypeVar
 
 from .._io.background import Background, Pool
 from .._io.names import Names
 from .._io.waits import Gate, Work
 from . import arguments
 from .arguments import Span
-from .connection import Command, string
+from .connection import Command
 from .consumer import Consumer
 from .crowd import Crowd
 from .keeper import Keeper
@@ -20,6 +21,7 @@ from .nodes import MAX_CALLS, Choice, Nodes, ReservedNodes, Retries
 from .settings import Settings
 from .worker import BaseWorker
 
+T = TypeVar("T")
 TTL = 10.0
 # The commands that would change a connection for its next user.
 STATEFUL = b"AUTH CLIENT HELLO LOCK.WATCH MULTI QUEUE.SUBSCRIBE QUIT RESET SELECT SUBSCRIBE WATCH".split()
@@ -53,11 +55,13 @@ class Cluster:
             raise ValueError("This command needs a connection of its own, so send it with a Redis client.")
         return await self._others.call(command, lambda answer: answer, may_repeat=False)
 
-    async def publish(self, command: Command) -> str:
-        def send(place: int) -> Work[str]:
+    async def publish(self, command: Command, shape: Callable[[object], T], *, is_numbered: bool) -> T:
+        def send(place: int) -> Work[T]:
             name, numbers = self._producers[place]
-            return self.queues.call([*command, "PRODUCER", name, "SEQUENCE", next(numbers)], string, retries=retries)
+            return self.queues.call([*command, "PRODUCER", name, "SEQUENCE", next(numbers)], shape, retries=retries)
 
+        if is_numbered:
+            return await self.queues.call(command, shape)
         retries = Retries(self.queues.timeout)
         return await self._publishes.run(send)
 

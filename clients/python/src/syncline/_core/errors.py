@@ -30,6 +30,18 @@ class LeaseLost(Error):
     """The delivery of a message has ended, so another worker may have it."""
 
 
+class Duplicate(Error):
+    """A message was not stored, because it was taken for an earlier one."""
+
+    @property
+    def id(self) -> str:
+        """The id of the earlier message."""
+        return str(self.args[0])
+
+    def __str__(self) -> str:
+        return f"The message was not stored, because it is a duplicate of message {self.id}."
+
+
 class Refused(Error):
     """The cluster answered with an error."""
 

@@ -81,6 +81,11 @@ def read_messages(answer: object) -> list[Message]:
     return list(map(read_message, expect(list, answer)))
 
 
+def read_offer(answer: object) -> tuple[str, str]:
+    get = expect(dict, answer).get
+    return string(get("id")), string(get("status"))
+
+
 def header_words(headers: Mapping[str, str | bytes]) -> Command:
     if not isinstance(headers, Mapping):
         raise TypeError("headers must be a mapping.")
