@@ -2,6 +2,7 @@
 import SynclinePrimitives
 import SynclineRaftCore
 import SynclineSimFiles
+import SynclineTestSupport
 import Testing
 
 @testable import SynclineStorage
