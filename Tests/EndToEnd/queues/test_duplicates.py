@@ -8,7 +8,7 @@ from harness import Cluster, run, same
 
 def test_a_message_is_rescheduled_by_cancelling_it():
     def queue(*words):
-        return run(cluster.binary, "queue", *words, "--endpoint", f"127.0.0.1:{cluster[0].client_port}")
+        return run(cluster.binary, "queue", *words, "--endpoint", cluster[0].endpoint)
 
     def publish(body, *options):
         return queue("publish", "reminders", body, "--id", "meeting-7", *options)

@@ -62,7 +62,7 @@ package enum PublishOperations {
     static let all: [QueueDefinition] = [
         QueueDefinition("publish", "Stores a message on the disks of a majority and returns its id.")
             .note("A duplicate gets the id of the message that was stored first.")
-            .note("`QUEUE.OFFER` says whether that has happened, and so does `duplicates` in HTTP's answer.")
+            .note("To learn whether that has happened, use `QUEUE.OFFER`, or read `duplicates` in HTTP's answer.")
             .note("By HTTP, a body of a type such as `text/plain`, or no body at all, is the message itself.")
             .note("Only then do the other fields stand in the query, with objects as JSON text.")
             .command("QUEUE.PUBLISH", "write")
@@ -79,7 +79,10 @@ package enum PublishOperations {
             .note("The status is `duplicate` if another message has its `ID`, and the answer has that message's id.")
             .note("It is `repeated` if an earlier sending with the same `PRODUCER` and `SEQUENCE` has stored it.")
             .command("QUEUE.OFFER", "write")
-            .takes([name] + parts + [lock, producer, declares], publish)
+            .takes(
+                [name, body, key, delay, moment, priority, ttl, tenant, id, headers, lock, producer, declares],
+                publish
+            )
             .answersRESP(.pair(.named("id", QueueMessageID.view), .named("status", PublishStatus.view))) {
                 if case .published(let all) = $0 { all.first.map { ($0.id, $0.status) } } else { nil }
             },
