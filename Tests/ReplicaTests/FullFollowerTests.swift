@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePrimitives
+import SynclineQueueCore
 import SynclineRaftCore
 import SynclineReplica
 import Testing

@@ -2,14 +2,16 @@
 """A restore keeps the feature level and the encrypted prefixes, and the guides' repairs of a directory work."""
 
 import shutil
+import tarfile
 from pathlib import Path
 
 import pytest
 
-from harness import Cluster, eventually, program, same
+from harness import RELEASED, Cluster, eventually, same
 from support.backups import backup, fencing_token, next_time, restore, restore_node
 from support.cache import ask, refused
 from support.certificates import settled
+from support.released_data import BACKUP, STAGES
 
 FLAGS = ["--shards", 2]
 
@@ -18,22 +20,19 @@ def encrypting(cluster):
     return {"SYNCLINE_CACHE_SEALED": "card:", "SYNCLINE_CACHE_KEYS_FILE": cluster.write("keys", "5a" * 32)}
 
 
-@pytest.fixture(scope="module", params=["this version", "last release"])
-def taken(request):
-    """A backup, and whether it names its level and prefixes."""
-    is_new = request.param == "this version"
+@pytest.fixture(scope="module")
+def taken():
     with Cluster(1, flags=FLAGS) as cluster:
         node = cluster[0]
-        node.binary = program() if is_new else request.getfixturevalue("old_program")
         node.env = encrypting(cluster)
         cluster.start()
         settled(cluster)
         same(ask(node.resp(), "SET card:1 secret|RPUSH jobs one|SELECT 2|SET name Ada"), ["OK", 1, "OK", "OK"])
         report = backup(node, cluster.path("backup"))
         level = node.http("GET", "/v1/cluster").json["level"]
-        same((report.get("level"), report.get("sealed")), (level, ["card:"]) if is_new else (None, None))
+        same((report.get("level"), report.get("sealed")), (level, ["card:"]))
         node.stop()
-        yield cluster.path("backup"), is_new
+        yield cluster.path("backup")
 
 
 def test_a_majority_serves_all_that_was_restored_and_the_last_node_follows(taken):
@@ -41,7 +40,7 @@ def test_a_majority_serves_all_that_was_restored_and_the_last_node_follows(taken
         cluster.env = encrypting(cluster)
         moment = next_time()
         for node in cluster:
-            same(restore_node(node, taken[0], "--time", moment), "")
+            same(restore_node(node, taken, "--time", moment), "")
         cluster[0].start(wait=False)
         for node in cluster[1:]:
             node.start()
@@ -50,17 +49,24 @@ def test_a_majority_serves_all_that_was_restored_and_the_last_node_follows(taken
 
 
 def test_no_node_serves_ciphertext_after_a_restore_without_the_keys(taken):
-    path, is_new = taken
     with Cluster(1, flags=FLAGS) as cluster:
-        assert "will refuse the encrypted keys under card:" in restore_node(cluster[0], path)
+        assert "will refuse the encrypted keys under card:" in restore_node(cluster[0], taken)
         cluster.start()
         cluster.add().start()
         for node in cluster:
             refused(node.resp()("GET", "card:1"), "KEYMISSING")
-            refused(node.resp()("SET", "card:2" if is_new else "card:1", "secret"), "KEYMISSING")
+            refused(node.resp()("SET", "card:2", "secret"), "KEYMISSING")
         cluster[0].env = encrypting(cluster)
         cluster[0].restart()
         same(cluster[0].resp()("GET", "card:1"), "secret")
+
+
+def test_neither_does_one_after_the_restore_of_a_backup_that_names_no_prefixes():
+    with Cluster(1, flags=["--shards", 4]) as cluster, tarfile.open(RELEASED / "data-177d170.tar.xz") as archive:
+        archive.extract(BACKUP, cluster.folder)
+        assert "will refuse the encrypted keys under sealed:" in restore_node(cluster[0], cluster.path(BACKUP))
+        cluster.start()
+        refused(cluster[0].resp()("GET", f"sealed:{STAGES[0]}"), "KEYMISSING")
 
 
 def test_a_node_forgets_a_prefix_with_its_file():
