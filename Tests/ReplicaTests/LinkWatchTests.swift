@@ -65,6 +65,23 @@ struct LinkWatchTests {
         #expect(hindrances(kernelsRoundTrip: .milliseconds(600), delay: delay) == [nil, nil, .distant])
     }
 
+    @Test("a node that is loaded by its leader does not blame an idle link for its late pulses and echoes")
+    func idleLinkOfLoadedNode() {
+        var watch = LinkWatch()
+        var answer = Pulse()
+        var now = Instant.zero
+        for peer in [NodeID(1), NodeID(2)] { watch.connected(peer, version: PeerFeature.pulses.version) }
+        for _ in 0..<8 {
+            let sent = exchange(&now, with: now + .milliseconds(1_500))
+            answer.pong = sent.nanoseconds
+            _ = watch.heard(answer, from: NodeID(1), traffic: Self.load(at: now), now: now)
+            _ = watch.heard(answer, from: NodeID(2), now: now)
+            watch.echoEnded(from: NodeID(2), asked: sent, now: now)
+            _ = watch.tick(PulseState(), now: now)
+            #expect(watch.hindrance == nil)
+        }
+    }
+
     @Test("late echoes count unless the link is loaded, and also after it has broken", arguments: [true, false])
     func echoes(isLoaded: Bool) {
         var watch = LinkWatch()

@@ -50,8 +50,8 @@ package struct LinkTraffic: Sendable {
 
 /// Times a node's links, and finds out whether other nodes have better ones.
 ///
-/// On a link that carries much, messages wait behind the nodes' own backlog, which no other leader would be spared.
-/// Such a link is not narrow, and only the kernel's round trip shows whether it is long.
+/// At a node that carries much, messages on every link wait behind its own work, which no other leader would be spared.
+/// Such a node is not behind a narrow link, and only the kernel's round trip shows whether its links are long.
 package struct LinkWatch: Sendable {
     private struct Link: Sendable {
         /// The latest round trips, oldest first.
@@ -63,17 +63,12 @@ package struct LinkWatch: Sendable {
         var lateEchoes = 0
         /// Its bytes at the last round trip.
         var counted: (bytes: Int, at: Instant)?
-        var loadedUntil = Instant.zero
 
-        mutating func note(roundTrip: Interval, _ traffic: LinkTraffic, now: Instant) {
-            if let (bytes, since) = counted, case let elapsed = max(now.since(since), LinkWatch.interval),
-                traffic.bytes - bytes >= LinkWatch.loadedBytesPerSecond * Int(elapsed.milliseconds) / 1_000
-            {
-                loadedUntil = now + LinkWatch.loadMemory
-            }
-            counted = (traffic.bytes, now)
-            let sample = now < loadedUntil ? min(roundTrip, traffic.roundTrip) : roundTrip
-            roundTrips = roundTrips.suffix(LinkWatch.samples - 1) + [sample]
+        /// Returns whether it has carried much since the last round trip.
+        mutating func count(_ traffic: LinkTraffic, now: Instant) -> Bool {
+            guard let (bytes, since) = exchange(&counted, with: (traffic.bytes, now)) else { return false }
+            let elapsed = max(now.since(since), LinkWatch.interval)
+            return traffic.bytes - bytes >= LinkWatch.loadedBytesPerSecond * Int(elapsed.milliseconds) / 1_000
         }
 
         /// One long round trip is most likely a pause of a process.
@@ -112,6 +107,7 @@ package struct LinkWatch: Sendable {
     private var links = OrderedMap<NodeID, Link>()
     private var own = Pulse()
     private var cutOffSince: Instant?
+    private var loadedUntil = Instant.zero
     /// It outlasts a connection, because congestion breaks those.
     private var congestedUntil = OrderedMap<NodeID, Instant>()
     private var pace = HandoverPace()
@@ -147,7 +143,7 @@ package struct LinkWatch: Sendable {
     }
 
     /// Whether some link has lately carried so much that it cannot be narrow.
-    package func isLoaded(now: Instant) -> Bool { links.contains { now < $0.value.loadedUntil } }
+    package func isLoaded(now: Instant) -> Bool { now < loadedUntil }
 
     /// Whether this node has just had answers from a majority of the voters, among which it may be itself.
     package func reachesMajority(of voters: [NodeID], own node: NodeID, now: Instant) -> Bool {
@@ -172,11 +168,13 @@ package struct LinkWatch: Sendable {
         traffic: @autoclosure () -> LinkTraffic = LinkTraffic(),
         now: Instant
     ) -> Pulse? {
-        links.modify(peer) { link in
-            link.heard = pulse
-            guard let sent = pulse.pong.map(Instant.init(nanoseconds:)) else { return }
-            link.note(roundTrip: now.since(sent), traffic(), now: now)
+        links[peer]?.heard = pulse
+        if let sent = pulse.pong.map(Instant.init(nanoseconds:)), var link = links[peer], case let traffic = traffic() {
+            if link.count(traffic, now: now) { loadedUntil = now + Self.loadMemory }
+            let sample = isLoaded(now: now) ? min(now.since(sent), traffic.roundTrip) : now.since(sent)
+            link.roundTrips = link.roundTrips.suffix(Self.samples - 1) + [sample]
             link.nextPing = min(sent, now) + Self.interval
+            links[peer] = link
         }
         guard let ping = pulse.ping else { return nil }
         var answer = own
@@ -216,9 +214,9 @@ package struct LinkWatch: Sendable {
 
     /// Is due when an echo has come or has timed out.
     package mutating func echoEnded(from peer: NodeID, asked: Instant, now: Instant) {
-        links.modify(peer) { link in
+        links.modify(peer) { [loadedUntil] link in
             link.nextEcho = asked + Self.echoInterval
-            link.lateEchoes = now >= max(link.nextEcho, link.loadedUntil) ? link.lateEchoes + 1 : 0
+            link.lateEchoes = now >= max(link.nextEcho, loadedUntil) ? link.lateEchoes + 1 : 0
         }
         if links[peer]?.lateEchoes ?? 0 >= Self.samples { congestedUntil[peer] = now + Self.congestionMemory }
     }
