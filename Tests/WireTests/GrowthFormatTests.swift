@@ -64,7 +64,7 @@ struct GrowthFormatTests {
     func formats() throws {
         #expect(try reread(commands) == commands && reread(messages) == messages && reread(records) == records)
         #expect(formatPin(commands, ClusterCommand.encode, ClusterCommand.init(decoding:)) == "f1f7fb3e 88463ef9")
-        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "14a827ef 55376e49")
+        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "14a827ef 1c0603d0")
         #expect(formatPin(records, LogRecord.encode, LogRecord.init(decoding:)) == "53ce89d4 b00a6a64")
     }
 

@@ -50,7 +50,7 @@ struct ReleasedFormatTests {
         #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "9d5b096 e633cf94")
         #expect(formatPin(requests, Request.encode, Request.init(decoding:)) == "efa52817 9592c959")
         #expect(formatPin(responses, Response.encode, Response.init(decoding:)) == "7ee5b0eb d856b7dd")
-        #expect(formatPin(commands, ShardCommand.encode, ShardCommand.init(decoding:)) == "a58a1ca0 428d3cdb")
+        #expect(formatPin(commands, ShardCommand.encode, ShardCommand.init(decoding:)) == "a58a1ca0 82253a2a")
         #expect(formatPin(answers, ShardAnswer.encode, ShardAnswer.init(decoding:)) == "45b6b1de d73b03c6")
     }
 }

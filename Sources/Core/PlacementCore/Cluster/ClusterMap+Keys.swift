@@ -29,7 +29,7 @@ extension ClusterMap {
             && layout.places.contains { wantedShard(of: $0.slot).rawValue != $0.slot }
     }
 
-    /// Whether the keys are moving to more shards, or will as soon as a store is half full, and nodes gain room by that.
+    /// Whether the keys are moving to more shards, or will once a store is half full, and nodes gain room by that.
     package var isSpreadingKeys: Bool {
         guard level >= Self.pieceLevel, self[.moves] > 0, activeCount > replicas else { return false }
         let used = shardIDs.count { shard in layout.places.contains { $0.target == shard } }

@@ -54,8 +54,8 @@ struct SnapshotSchedule: Sendable {
     /// The log that stays in memory behind a snapshot. Whoever misses more is sent the snapshot.
     var tailBytes: Int { max(64 << 10, max(stored.bytes, stored.memoryBytes) / 32) }
 
-    /// Estimates the size of the next snapshot without its bodies. The last one shows what the count leaves out, such as
-    /// the entries of streams that are compressed in memory.
+    /// Estimates the size of the next snapshot without its bodies. The last one shows what the count leaves out, such
+    /// as the entries of streams that are compressed in memory.
     func nextStateBytes(of state: ShardState, last: Int) -> Int {
         let counted = Holdings(state).encodedBytes
         return counted + min(max(0, last - stored.encodedBytes), 4 * counted)

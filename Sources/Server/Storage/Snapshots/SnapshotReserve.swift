@@ -5,7 +5,7 @@ package import SynclinePrimitives
 
 /// A file that keeps the room for the next snapshots, so that neither the log nor another program can take it.
 ///
-/// Only a snapshot lets old parts of the log go, and it has to be written beside the last one. Any thread may call this.
+/// Only a snapshot lets old parts of the log go, and it has to be written beside the last one. Any thread may use it.
 package final class SnapshotReserve: Sendable {
     private struct Claim {
         /// The bytes that the shard's next snapshot will write, and those that then go with the last one.
@@ -22,7 +22,9 @@ package final class SnapshotReserve: Sendable {
     let path: String
     /// The bytes that are kept beyond the claims, for the writes that are under way when the disk fills.
     private let spareBytes: Int
-    private let directory: DataDirectory
+    /// The reserve must not keep the directory locked.
+    private weak let directory: DataDirectory?
+    private let calls: FileSystemCalls
     private let claims = Mutex(OrderedMap<ShardID, Claim>())
     private let resizing = Mutex(())
     private let size = Atomic(0)
@@ -30,13 +32,14 @@ package final class SnapshotReserve: Sendable {
     /// - Parameter spareBytes: With 0 there is no file.
     init(_ directory: DataDirectory, spareBytes: Int) {
         self.directory = directory
+        calls = directory.files.calls
         self.spareBytes = spareBytes
         path = directory.snapshotPath + "/reserve"
     }
 
     var heldBytes: Int { size.load(ordering: .relaxed) }
 
-    private var freeBytes: Int { min(directory.freeBytes ?? .max, 1 << 60) }
+    private var freeBytes: Int { min(directory?.freeBytes ?? .max, 1 << 60) }
 
     /// Snapshots are written one after the other, so the old states need room only for the largest of them.
     private var claimed: (whole: Int, unwritten: Int) {
@@ -116,7 +119,7 @@ package final class SnapshotReserve: Sendable {
     private func resize(_ body: (borrowing File, _ held: Int) throws(FileFailure) -> Bool) -> Bool {
         resizing.withLock { _ in
             do throws(FileFailure) {
-                let file = try File(path, O_WRONLY | O_CREAT, calls: directory.files.calls)
+                let file = try File(path, O_WRONLY | O_CREAT, calls: calls)
                 size.store(try file.size(), ordering: .relaxed)
                 return try body(file, heldBytes)
             } catch {
@@ -127,10 +130,10 @@ package final class SnapshotReserve: Sendable {
 
     // MARK: Snapshots
 
-    /// Returns the calls with which to write the shard's next snapshot. On a tight disk the reserve shrinks by what they
-    /// write, so its room is never free for long enough that the log could take it.
+    /// Returns the calls with which to write the shard's next snapshot. On a tight disk the reserve shrinks by what
+    /// they write, so its room is never free for long enough that the log could take it.
     func lending(to shard: ShardID) -> FileSystem {
-        var calls = directory.files.calls
+        var calls = calls
         calls.pwrite = { [self, pwrite = calls.pwrite] file, bytes, offset in
             claims.withLock { $0[shard]?.written += bytes.count }
             if freeBytes < heldBytes + bytes.count { release(bytes.count) }
