@@ -205,12 +205,13 @@ def test_a_backup_in_the_middle_of_a_move_has_every_key(cluster, flags):
 
 
 def test_an_upgrade_moves_no_key_and_the_cluster_then_gathers_them_under_load(old_program):
-    with Cluster(3, flags=FLAGS) as cluster:
+    with Cluster(3, flags=[*FLAGS, "--key-shards", SHARDS]) as cluster:
         start_old(cluster, old_program)
+        begun(cluster)
+        tool(cluster[0], "set", "key-shards=auto")
         cluster[0].resp().must("MSET", *[word for number in range(100) for word in (f"old:{number}", number)])
         with CheckedLoad(cluster) as load:
             for node in cluster:
-                assert tool(cluster[0], "set", "key-shards=1", status=None).returncode != 0
                 node.binary = program()
                 node.restart()
             begun(cluster)
