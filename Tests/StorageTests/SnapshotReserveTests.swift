@@ -85,6 +85,14 @@ struct SnapshotReserveTests {
         #expect(log.board.current.segments > 2 && log.board.current.shortage == .space)
     }
 
+    @Test("a record that is longer than a segment does not stop the log while the reserve has room")
+    func longRecord() throws {
+        disk.fill(leaving: 0)
+        try log.append(shard: shard, [.entries(entries(1...1, bytes: 40 << 10))])
+        try log.sync()
+        #expect(snapshots.reserve.surplusBytes < 0)
+    }
+
     @Test("old bodies are copied only as far as there is room")
     func rewrites() {
         let segments = [40, 30, 10, 0].map { CompactionPlan.Segment(fileBytes: 100, messages: 100, live: $0) }

@@ -29,9 +29,9 @@ def test_a_write_that_the_log_took_before_it_knew_of_the_full_disk_names_the_dis
         client = cluster[0].resp()
         eventually("the cache serves", lambda: transaction(client, *[("DEL", f"key:{n}") for n in range(8)]) == [0] * 8)
         fill(filler)
-        # These are larger than the room that the log has prepared.
+        # These are larger than the room that the log has prepared, and than the reserve.
         if kind == "set":
-            answer = client("SET", "key:0", "x" * 4_000_000)
+            answer = client("SET", "key:0", "x" * 8_000_000)
         else:
             answer = transaction(client, *[("SET", f"key:{n}", "x" * 900_000) for n in range(8)])
         assert isinstance(answer, Refusal) and "disk is full" in answer, answer

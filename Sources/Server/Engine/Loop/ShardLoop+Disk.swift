@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Synchronization
+import SynclineCacheCore
 import SynclineLoopSupport
 import SynclinePlacementCore
 import SynclinePrimitives
@@ -13,14 +14,22 @@ struct DiskStanding {
     var surplusBytes = Int.max / 2
     var segments = 0
     var isAdjusting = false
+    /// The bytes of the snapshots whose records are on their way to the log. The older ones stay until then.
+    var unrecordedBytes = 0
     /// The time until which the loop's last snapshot may still free a part of the log.
     var freesUntil = Instant.zero
 }
 
 /// Keeps room on the disk for the next snapshots, and the log within the rest.
 extension ShardLoop {
-    /// The further segments that the log could begin.
-    var spareSegments: Int { max(0, disk.surplusBytes) / context.configuration.log.segmentBytes }
+    /// The further segments that the log could begin. A value that is longer than a segment gets one of its own.
+    var spareSegments: Int {
+        let segmentBytes = context.configuration.log.segmentBytes
+        return max(0, disk.surplusBytes - max(0, CacheLimits.valueBytes - segmentBytes)) / segmentBytes
+    }
+
+    /// The reserve has room for one more snapshot at a time.
+    var mayBeginSnapshot: Bool { !isWritingSnapshot && disk.unrecordedBytes <= max(0, disk.surplusBytes) / 2 }
 
     /// Due ten times a second.
     func measureDisk() {

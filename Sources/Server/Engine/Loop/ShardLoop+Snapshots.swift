@@ -37,7 +37,8 @@ extension ShardLoop {
     func takeSnapshot(_ job: SnapshotJob, _ shard: ShardID) {
         guard let hosted = hosted[Int(shard.rawValue)] else { return }
         // A job that waited would keep all that its shard replaces meanwhile.
-        guard !exchange(&isWritingSnapshot, with: true) else { return waitingForSnapshot.append(hosted) }
+        guard mayBeginSnapshot else { return waitingForSnapshot.append(hosted) }
+        isWritingSnapshot = true
         let previous = hosted.bodies.manifest
         let context = context
         context.background { [self] in
@@ -78,7 +79,7 @@ extension ShardLoop {
     }
 
     func beginNextSnapshot() {
-        while !isWritingSnapshot, !waitingForSnapshot.isEmpty {
+        while mayBeginSnapshot, !waitingForSnapshot.isEmpty {
             let next = waitingForSnapshot.removeFirst()
             guard hosted[Int(next.shard.rawValue)] === next else { continue }
             step(next.shard, .snapshotTurn)

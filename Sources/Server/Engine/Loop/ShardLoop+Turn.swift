@@ -96,7 +96,9 @@ extension ShardLoop {
             operations.append(ShardPersist(shard: shard, operations: hosted.effects.persist))
             for operation in hosted.effects.persist {
                 switch operation {
-                case .snapshot(let metadata), .reset(let metadata): batch.snapshots.append((shard, metadata))
+                case .snapshot(let metadata), .reset(let metadata):
+                    batch.snapshots.append((shard, metadata))
+                    disk.unrecordedBytes += Int(clamping: metadata.stateBytes)
                 case .replica(let record): if !record.isHeld { batch.deletions.append(shard) }
                 case .hardState, .entries: break
                 }
@@ -174,7 +176,11 @@ extension ShardLoop {
         while let oldest = inFlight.first?.key, oldest <= number, let batch = inFlight.removeValue(forKey: oldest) {
             for (node, message) in batch.messages { enqueue(message, to: node) }
             for (shard, mark) in batch.marks { step(shard, .persisted(mark: mark)) }
-            for (shard, metadata) in batch.snapshots { context.snapshotIsRecorded(shard, metadata) }
+            for (shard, metadata) in batch.snapshots {
+                disk.unrecordedBytes -= Int(clamping: metadata.stateBytes)
+                context.snapshotIsRecorded(shard, metadata)
+                beginNextSnapshot()
+            }
             for shard in batch.deletions { deletionIsRecorded(shard) }
             keep(batch)
         }

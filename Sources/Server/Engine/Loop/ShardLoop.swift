@@ -272,7 +272,10 @@ package final class ShardLoop: @unchecked Sendable {
             }
         }
         if status.segments > maxSegments {
-            for pin in status.pins { step(pin.shard, .snapshotWanted) }
+            // A snapshot that has been written pins the log until its record is there too.
+            for pin in status.pins where hosted[Int(pin.shard.rawValue)]?.bodiesIndex ?? .zero < pin.upTo {
+                step(pin.shard, .snapshotWanted)
+            }
         }
     }
 

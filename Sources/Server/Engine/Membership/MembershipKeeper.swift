@@ -173,7 +173,9 @@ package final class MembershipKeeper {
     }
 
     /// A snapshot that arrives could take the room of the log's next segment long before the log notices.
-    private var hasRoom: Bool { loop.shortage == nil && loop.spareSegments > 0 }
+    private var hasRoom: Bool {
+        loop.shortage == nil && loop.disk.surplusBytes >= context.configuration.log.segmentBytes
+    }
 
     private var room: NodeRoom {
         // Snapshots would shorten the log to the two segments that it needs beside the next one.

@@ -74,14 +74,17 @@ final class SegmentPreparer: Sendable {
     /// - Parameter minimum: a larger one is made on the spot when one record needs more than a segment.
     /// - Throws: `.short` when there is no room for it.
     func take(minimum: Int) throws(StorageError) -> (path: String, bytes: Int) {
-        guard minimum <= bytes else { return try makeOdd(minimum) }
+        guard minimum <= bytes else {
+            reserve?.makeRoom(for: minimum + Self.pieceBytes)
+            return try makeOdd(minimum)
+        }
         do throws(StorageError) {
             try ensureReady()
         } catch {
             guard case .short(let failure) = error, failure.shortage == .space, let reserve else { throw error }
             // Without a record in the log, neither a removal nor a snapshot can free anything.
             let size = max(minimum, min(bytes / 8, max(reserve.heldBytes / 4, Self.pieceBytes)))
-            reserve.release(size + Self.pieceBytes)
+            reserve.makeRoom(for: size + Self.pieceBytes)
             return try makeOdd(size)
         }
         state.update { $0.slot = .taken }

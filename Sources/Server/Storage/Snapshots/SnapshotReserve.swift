@@ -100,9 +100,15 @@ package final class SnapshotReserve: Sendable {
         while resize(step) {}
     }
 
+    /// Gives up what the disk lacks of so many free bytes, if that is enough.
+    func makeRoom(for bytes: Int) {
+        let lacking = bytes - freeBytes
+        if lacking > 0, lacking <= heldBytes { release(lacking) }
+    }
+
     /// Gives about so many bytes back to the disk. Returns false if there were none.
     @discardableResult
-    func release(_ bytes: Int) -> Bool {
+    private func release(_ bytes: Int) -> Bool {
         guard heldBytes > 0 else { return false }
         return resize { file, held in
             held > 0 && shorten(file, to: max(0, held - bytes) / Self.blockBytes * Self.blockBytes)
@@ -149,7 +155,7 @@ package final class SnapshotReserve: Sendable {
     }
 
     /// A new file or folder needs blocks before anything is written to it.
-    func prepareForFiles() { if freeBytes < 4 * Self.blockBytes { release(4 * Self.blockBytes) } }
+    func prepareForFiles() { makeRoom(for: 4 * Self.blockBytes) }
 
     /// Whether the shard has a snapshot, whose successor may be a received one.
     func hasClaim(_ shard: ShardID) -> Bool { claims.withLock { $0[shard]?.last ?? 0 > 0 } }
