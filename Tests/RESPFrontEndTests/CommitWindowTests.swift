@@ -65,6 +65,21 @@ struct CommitWindowTests {
         #expect(try talks[7].say("EXISTS k4 k5 k6 k7") == ":3/" && !handler.isPushingBack)
     }
 
+    @Test("a pipeline of small writes needs one turn, which comes before that of a larger write")
+    func smallWrites() throws {
+        world.cache.holds = true
+        var tickets = fill()
+        let (large, small) = (try CacheTalk(world), try CacheTalk(world))
+        try large.say("SET large \(Self.value)")
+        try small.say((0..<32).map { "APPEND k\($0) \(Self.value.prefix(3 << 10))" }.joined(separator: "|"))
+        #expect(world.cache.held.count < 8)
+        tickets.removeLast()
+        _ = try small.heardLater() + large.heardLater()
+        let started = world.cache.held.map(\.text)
+        #expect(started == (0..<32).map { "write k\($0)" })
+        #expect(tickets.count == 15)
+    }
+
     @Test("a transaction and a script wait for it too", arguments: ["MULTI|SET a VALUE|EXEC", "EVAL return 0 VALUE"])
     func transactions(commands: String) throws {
         var tickets = fill()

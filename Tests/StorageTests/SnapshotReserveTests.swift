@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import Synchronization
 import SynclinePrimitives
 import SynclineRaftCore
 import SynclineSimFiles
 import SynclineTestSupport
+import SynclineWire
 import Testing
 
 @testable import SynclineStorage
@@ -14,6 +16,7 @@ struct SnapshotReserveTests {
 
     private let disk = SimFileSystem()
     private let shard = ShardID(1)
+    private let now = Box(Mutex<UInt64>(0))
     private let log: WriteAheadLog
     private let snapshots: SnapshotDirectory
 
@@ -21,6 +24,7 @@ struct SnapshotReserveTests {
         let directory = try DataDirectory.open(path: "/data", nodeName: "node-0", shardCount: 4, calls: disk.calls())
         var settings = SnapshotSettings()
         settings.reserveBytes = Self.spare
+        settings.clock = { [now] in now.value.withLock { $0 } }
         let storage = try NodeStorage.open(directory, settings: .small(32 << 10), snapshots: settings)
         (log, snapshots) = (storage.log, storage.snapshots)
     }
@@ -72,6 +76,41 @@ struct SnapshotReserveTests {
         disk.fill(leaving: 0)
         #expect(throws: StorageError.self) { try snapshots.take(shard, 1, Self.state) }
         #expect(snapshots.reserve.heldBytes >= Self.spare * 3 / 4)
+    }
+
+    @Test("a removed snapshot that a follower has read gives its room back soon on a tight disk")
+    func openSnapshot() throws {
+        let first = try snapshots.take(shard, 1, Self.state)
+        _ = try snapshots.readChunk(shard, first, offset: 0, limit: 10)
+        expect(shard, next: Self.state.count, last: Self.state.count)
+        now.value.withLock { $0 += snapshots.settings.tightIdleNanoseconds + 1 }
+        snapshots.releaseIdleReaders()
+        #expect(snapshots.hasReaders)
+        disk.fill(leaving: 0)
+        try snapshots.removeOlder(shard, than: snapshots.take(shard, 2, Self.state))
+        #expect(!snapshots.hasReaders && snapshots.reserve.surplusBytes >= 0)
+    }
+
+    @Test("a half-received snapshot gives way when it or the node's own finds no room", arguments: [true, false])
+    func halfReceived(isOwn: Bool) throws {
+        var newer = try snapshots.take(shard, 1, Self.state)
+        expect(shard, next: Self.state.count, last: Self.state.count)
+        disk.fill(leaving: 0)
+        (newer.index, newer.size, newer.stateBytes) = (LogIndex(9), 4 << 20, 4 << 20)
+        func store(_ count: Int, at offset: UInt64) throws -> UInt64? {
+            let bytes = Array(Self.state.prefix(count))
+            let checksum = Checksum.crc32c(bytes)
+            return try snapshots.store(
+                shard,
+                SnapshotChunk(term: newer.term, snapshot: newer, offset: offset, bytes: bytes, checksum: checksum)
+            )
+        }
+        #expect(try store(600 << 10, at: 0) == 600 << 10)
+        #expect(throws: StorageError.self) {
+            if isOwn { _ = try snapshots.take(shard, 2, Self.state) } else { _ = try store(1 << 20, at: 600 << 10) }
+        }
+        _ = try snapshots.take(shard, 2, Self.state)
+        #expect(try store(0, at: 0) == 0)
     }
 
     @Test("a log without room for a whole segment goes on in a short one, and still refuses growth")

@@ -291,7 +291,7 @@ import Testing
 }
 
 /// Shares what cannot be copied with a closure.
-private final class Box: Sendable {
+final class Box: Sendable {
     let value: Mutex<UInt64>
 
     init(_ value: consuming Mutex<UInt64>) { self.value = value }

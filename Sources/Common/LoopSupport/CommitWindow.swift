@@ -36,6 +36,7 @@ package final class CommitWindow: Sendable {
 
     private struct Waiter {
         weak var place: Place?
+        let turn: Int
     }
 
     private struct State {
@@ -45,7 +46,10 @@ package final class CommitWindow: Sendable {
         /// The bytes under way, by the period in which they began, newest first.
         var open = [Int](repeating: 0, count: CommitWindow.countedPeriods)
         var committed = (lastPeriod: 0, thisPeriod: 0)
-        var line = CircularBuffer<Waiter>()
+        /// In the order of their turns. A turn is as many bytes ahead as its write has, which is self-clocked fair
+        /// queueing: each connection gets the same bytes, whatever the size of its writes.
+        var line: [Waiter] = []
+        var turn = 0
 
         /// One write may overdraw the window, or one that is larger would never begin.
         var hasRoom: Bool {
@@ -87,7 +91,11 @@ package final class CommitWindow: Sendable {
     package func wait(for bytes: Int, on loop: any EventLoop, then admit: @escaping (Ticket) -> Void) -> Place {
         let admit = NIOLoopBound(admit, eventLoop: loop)
         let place = Place(bytes: bytes) { ticket in loop.execute { admit.value(ticket) } }
-        change { $0.line.append(Waiter(place: place)) }
+        change { state in
+            let turn = state.turn + bytes
+            let ahead = state.line.lastIndex { $0.turn <= turn } ?? -1
+            state.line.insert(Waiter(place: place, turn: turn), at: ahead + 1)
+        }
         return place
     }
 
@@ -108,7 +116,9 @@ package final class CommitWindow: Sendable {
             body(&state)
             var admitted: [(place: Place, ticket: Ticket)] = []
             while !state.line.isEmpty, state.hasRoom {
-                if let place = state.line.removeFirst().place { admitted.append((place, begin(place.bytes, &state))) }
+                let next = state.line.removeFirst()
+                state.turn = next.turn
+                if let place = next.place { admitted.append((place, begin(place.bytes, &state))) }
             }
             return admitted
         }

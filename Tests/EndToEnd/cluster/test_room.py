@@ -46,6 +46,18 @@ def test_a_disk_of_the_size_that_the_manual_asks_for_refuses_no_write(count):
 
 
 @pytest.mark.needs("mounts")
+def test_a_node_that_was_away_catches_up_on_disks_of_that_size():
+    with on_disks(3, 2 * KEYS * len(VALUE) + 6 * SEGMENT) as (cluster, _):
+        for away, other in [(2, 0), (0, 1), (1, 2)]:
+            # The two that stay are a majority only if the one that was away before has caught up.
+            cluster[away].kill()
+            client = cluster[other].resp()
+            for number in range(2 * KEYS):
+                takes_writes(client, number % KEYS)
+            cluster[away].start()
+
+
+@pytest.mark.needs("mounts")
 @pytest.mark.parametrize("count", [1, 3])
 def test_keys_that_have_filled_the_disk_can_be_removed_after_a_kill_and_writes_go_on(count):
     with on_disks(count, 64 << 20) as (cluster, _):

@@ -194,8 +194,8 @@ package final class NodeContext: @unchecked Sendable {
     /// Files that were kept open for a follower's transfer which has ended are released. From the first loop only.
     func releaseIdleReaders(now: Instant) {
         guard now >= nextRelease else { return }
-        nextRelease = now + .milliseconds(5_000)
-        background { [self] in snapshots.releaseIdleReaders() }
+        nextRelease = now + .milliseconds(250)
+        if snapshots.hasReaders { background { [self] in snapshots.releaseIdleReaders() } }
     }
 
     /// The log says that the shard begins at this snapshot: older snapshots and segments may go.

@@ -13,7 +13,8 @@ extension SnapshotDirectory {
     ///
     /// A loop calls this, so it waits for no sync. It returns nil while another thread is busy with the shard's files.
     ///
-    /// - Throws: `.badChunk`; `.io`, after which the same chunk may be given again.
+    /// - Throws: `.badChunk`; `.io`, after which the same chunk may be given again. On a full disk the reception starts
+    ///   over, because two snapshots that each keep half of the room would wait for each other for ever.
     package func store(_ shard: ShardID, _ chunk: SnapshotChunk) throws(StorageError) -> UInt64? {
         guard Checksum.crc32c(chunk.bytes) == chunk.checksum else {
             throw .badChunk(shard: shard, reason: "its checksum is wrong")
@@ -32,10 +33,10 @@ extension SnapshotDirectory {
                 try reception.store(chunk.bytes, at: chunk.offset, folder, bodies)
                 state.reception = reception
                 return reception.wanted
-            } catch .badChunk(let shard, let reason) {
-                state.reception = nil
-                try discard(folder)
-                throw .badChunk(shard: shard, reason: reason)
+            } catch {
+                if case .badChunk = error { try discard(folder, &state) }
+                if error.isForLackOfSpace { try discard(folder, &state) }
+                throw error
             }
         }
     }
@@ -47,11 +48,14 @@ extension SnapshotDirectory {
     ) throws(StorageError) -> SnapshotReception {
         if let current, current.metadata == metadata { return current }
         if current == nil, let found = try SnapshotReception.resume(metadata, folder, bodies) { return found }
+        reserve.forgetWritten(folder.shard)
         return try SnapshotReception.begin(metadata, folder)
     }
 
     /// Throws away what was received. The segments of earlier snapshots stay.
-    private func discard(_ folder: ShardFolder) throws(StorageError) {
+    func discard(_ folder: ShardFolder, _ state: inout ShardActivity.State) throws(StorageError) {
+        state.reception = nil
+        reserve.forgetWritten(folder.shard)
         try io { () throws(FileFailure) in
             try folder.files.remove(folder.partial)
             for name in try folder.names() where name.hasSuffix(ShardFolder.partSuffix) {
@@ -83,7 +87,7 @@ extension SnapshotDirectory {
         } catch {
             try activity(shard).state.withLock { (state) throws(StorageError) in
                 state.reception = nil
-                if case .badChunk = error { try discard(folder) }
+                if case .badChunk = error { try discard(folder, &state) }
             }
             throw error
         }

@@ -9,7 +9,7 @@ extension SnapshotDirectory {
     /// half-received files that it makes useless. Call it once the log's record of this one is durable. Whoever holds a
     /// segment (`BodyManifest`, `BodyBlockRef`, a transfer) can go on reading it.
     package func removeOlder(_ shard: ShardID, than metadata: SnapshotMetadata) throws(StorageError) {
-        readers.release()
+        releaseIdleReaders()
         try remove(shard, keeping: metadata, isStart: false)
         reserve.settle(shard)
     }
@@ -17,7 +17,7 @@ extension SnapshotDirectory {
     /// Removes every file of a replica. Call it once the log's record of the deletion is durable, and before another
     /// replica of the shard begins.
     package func removeAll(_ shard: ShardID) throws(StorageError) {
-        readers.release()
+        releaseIdleReaders()
         let folder = folder(shard)
         try activity(shard).state.withLock { (state) throws(StorageError) in
             state.reception = nil

@@ -83,6 +83,8 @@ extension SnapshotDirectory {
             // Segments that a snapshot file names go with it, when a later one is recorded or at the next start; and
             // so does what cannot be removed now.
             for name in made where !isNamed { _ = folder.files.calls.unlink(folder.path + "/" + name) }
+            // A transfer that has broken off must not keep the room.
+            if error.isForLackOfSpace { activity.state.withLock { try? discard(folder, &$0) } }
             reserve.settle(shard)
             throw error
         }

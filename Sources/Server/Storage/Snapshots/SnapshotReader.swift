@@ -135,7 +135,7 @@ final class SnapshotReaders: Sendable {
         _ metadata: SnapshotMetadata,
         in directory: SnapshotDirectory
     ) throws(StorageError) -> SnapshotReader {
-        release()
+        release(spareBytes: .max)
         let now = settings.clock()
         let found: SnapshotReader? = entries.withLock { entries in
             guard let position = entries.firstIndex(where: { $0.shard == shard && $0.metadata == metadata })
@@ -150,7 +150,9 @@ final class SnapshotReaders: Sendable {
     }
 
     /// Releases those that nobody reads any more.
-    func release() {
+    ///
+    /// - Parameter spareBytes: The disk cannot afford to keep a larger snapshot that has been removed.
+    func release(spareBytes: Int) {
         let now = settings.clock()
         let released = entries.withLock { entries -> [Entry] in
             var kept: [Entry] = []
@@ -159,7 +161,8 @@ final class SnapshotReaders: Sendable {
                 let isSuperseded = entries.contains {
                     $0.shard == entry.shard && $0.metadata.index > entry.metadata.index
                 }
-                let limit = isSuperseded ? settings.supersededIdleNanoseconds : settings.readerIdleNanoseconds
+                var limit = isSuperseded ? settings.supersededIdleNanoseconds : settings.readerIdleNanoseconds
+                if Int(entry.metadata.size) > spareBytes { limit = settings.tightIdleNanoseconds }
                 if now &- entry.lastUse > limit { released.append(entry) } else { kept.append(entry) }
             }
             entries = kept
@@ -202,5 +205,7 @@ extension SnapshotDirectory {
 
     /// Releases the files of transfers that have ended or come to rest. Every other call on transfers does it too, so
     /// this is for a timer, lest the last one keep removed files' room.
-    package func releaseIdleReaders() { readers.release() }
+    package func releaseIdleReaders() { if hasReaders { readers.release(spareBytes: reserve.surplusBytes) } }
+
+    package var hasReaders: Bool { readers.count > 0 }
 }

@@ -160,9 +160,12 @@ package final class SnapshotReserve: Sendable {
     /// Whether the shard has a snapshot, whose successor may be a received one.
     func hasClaim(_ shard: ShardID) -> Bool { claims.withLock { $0[shard]?.last ?? 0 > 0 } }
 
+    /// The shard's next snapshot begins anew, so the room of what was written is claimed again.
+    func forgetWritten(_ shard: ShardID) { claims.withLock { $0[shard]?.written = 0 } }
+
     /// The shard's older or unfinished snapshot has gone, so the reserve takes its room back.
     func settle(_ shard: ShardID, isDeleted: Bool = false) {
-        claims.withLock { if isDeleted { $0[shard] = nil } else { $0[shard]?.written = 0 } }
+        if isDeleted { claims.withLock { $0[shard] = nil } } else { forgetWritten(shard) }
         if isOffSize { adjust() }
     }
 }

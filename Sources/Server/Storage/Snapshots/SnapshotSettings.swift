@@ -24,6 +24,8 @@ package struct SnapshotSettings: Sendable {
     package var readerIdleNanoseconds: UInt64 = 60_000_000_000
     /// The same once a newer snapshot of the shard is being read.
     package var supersededIdleNanoseconds: UInt64 = 5_000_000_000
+    /// The same on a disk that has no room to spare for it.
+    package var tightIdleNanoseconds: UInt64 = 250_000_000
     /// What any thread calls that finds damage in a snapshot's files.
     package var onDamage: @Sendable (ShardID, StorageError) -> Void = { _, _ in }
     /// Monotonic, in nanoseconds.
