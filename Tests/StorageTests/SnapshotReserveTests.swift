@@ -124,12 +124,22 @@ struct SnapshotReserveTests {
         #expect(log.board.current.segments > 2 && log.board.current.shortage == .space)
     }
 
+    @Test("a segment that a snapshot has covered while it was the last one goes when the next begins")
+    func coveredSegment() throws {
+        try log.append(shard: shard, [.entries(entries(1...1, bytes: 20 << 10))])
+        try log.append(shard: shard, [.snapshot(snapshots.take(shard, 1, [7]))])
+        try log.sync()
+        try log.append(shard: shard, [.entries(entries(2...2, bytes: 20 << 10))])
+        try log.sync()
+        #expect(log.board.current.written.map(\.header.number) == [2])
+    }
+
     @Test("a record that is longer than a segment does not stop the log while the reserve has room")
     func longRecord() throws {
         disk.fill(leaving: 0)
         try log.append(shard: shard, [.entries(entries(1...1, bytes: 40 << 10))])
         try log.sync()
-        #expect(snapshots.reserve.surplusBytes < 0)
+        #expect(try #require(log.board.current.written.last).bytes > 40 << 10)
     }
 
     @Test("old bodies are copied only as far as there is room")

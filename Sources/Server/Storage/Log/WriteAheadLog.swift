@@ -261,6 +261,8 @@ package final class WriteAheadLog {
         }
         batchStart = nextSequence
         tracker.beginSegment(number)
+        // A snapshot may have covered all of the last segment, and then no shard is asked for another.
+        mayRelease = true
         noteEnd()
         publish()
         preparer.request()
