@@ -24,7 +24,7 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "nack-frees-key", scenario: "queues", checker: .queueOrder, seeds: 20),
         PlantedBug(name: "dedup-not-in-snapshot", scenario: "queue-snapshots", checker: .replicaDigest, seeds: 50),
         PlantedBug(name: "retention-not-in-snapshot", scenario: "queue-snapshots", checker: .replicaDigest, seeds: 100),
-        PlantedBug(name: "batch-returns-reversed", scenario: "sqs", checker: .queueOrder, seeds: 100),
+        PlantedBug(name: "batch-returns-reversed", scenario: "sqs", checker: .queueOrder, seeds: 100, knownSeed: 101),
         PlantedBug(name: "task-passes-flight", scenario: "sqs", checker: .queueOrder, seeds: 100),
         PlantedBug(name: "delay-overtaken", scenario: "sqs", checker: .queueOrder, seeds: 100),
         PlantedBug(name: "scope-forgets-ids", scenario: "sqs", checker: .queueDedup, seeds: 100),
