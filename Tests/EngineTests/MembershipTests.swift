@@ -37,6 +37,15 @@ import Testing
         #expect(hosts(&book, after: "newer:1", 5) == ["newer", "given"])
     }
 
+    @Test("a node that takes the name of a removed founder is found at its own address")
+    func nameUsedAgain() {
+        var node = ClusterNode(name: "a", generation: 2)
+        node.registration.peerAddress = "logged:1"
+        let map = ClusterMap(nodes: [node], placement: [[node.id]], replicas: 1).begun()
+        var book = AddressBook(configured: [PeerAddress(name: "a", host: "given", port: 1)])
+        #expect(book.peers(in: map).map(\.host) == ["given", "logged"])
+    }
+
     @Test("a node that has moved before it could register is found, also once it has registered")
     func movedEarly() throws {
         var map = ClusterMap(nodes: [ClusterNode(name: "a")], placement: [[id]], replicas: 1).begun()

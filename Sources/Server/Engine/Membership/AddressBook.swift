@@ -48,7 +48,9 @@ struct AddressBook {
         let given = PeerAddress(id: node.id, name: node.name, host: entry.host, port: entry.port)
         let hasMoved =
             newer.map { map.mayHaveMoved(node, to: $0.address, incarnation: $0.incarnation) } ?? node.hasMoved
-        return hasMoved && own != [given] ? own + [given] : [given]
+        if own == [given] { return own }
+        // The entry may have meant an earlier node of this name, whose address the map has forgotten.
+        return hasMoved ? own + [given] : node.generation > 1 ? [given] + own : [given]
     }
 
     private static func peer(_ id: NodeID, _ name: String, _ address: String) -> PeerAddress? {
