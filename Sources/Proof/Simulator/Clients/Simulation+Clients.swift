@@ -168,7 +168,10 @@ extension Simulation {
         if let witnessed = checkers.witnesses[operation.shard].answer(to: id) {
             // A leader leaves out what the asking node may not know.
             var older = witnessed
-            if case .queue(let response) = witnessed { older = .queue(response.withoutHistories) }
+            if case .queue(let response) = witnessed {
+                let isUpgrade = swarm.growth?.origin == .oldProgram
+                older = .queue((isUpgrade ? response.withoutRepetitions : nil) ?? response.withoutHistories)
+            }
             violations.expect(
                 witnessed == .queue(answer.response) || swarm.growth != nil && older == .queue(answer.response),
                 .replies,
