@@ -175,6 +175,7 @@ struct SearchPlan: CustomTestStringConvertible {
         Self("narrow-home", seeds: 8, reaches: [.cacheLeaseLost, .servedInTrouble]),
         Self("lost-transfer", reaches: [.transferRepeated]),
         Self("zone-outage", reaches: [.zoneAwaited, .zoneReturned]),
+        Self("downgrade", reaches: [.leaderElected]),
         Self("slots", seeds: 24, reaches: [.slotMoved]),
         Self("slot-commits", seeds: 24, reaches: [.slotMoved, .rangeInPieces, .commitRedirected, .copyChanged]),
         Self("slot-commands", seeds: 24, reaches: [.slotMoved, .rangeInPieces]),

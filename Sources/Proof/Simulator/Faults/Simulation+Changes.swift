@@ -185,7 +185,7 @@ extension Simulation {
         return true
     }
 
-    private func replaceProgram(of node: SimNode, by version: UInt16) {
+    func replaceProgram(of node: SimNode, by version: UInt16) {
         kill(node)
         node.version = version
         queue.schedule(.restart(node: node.index), at: now + soon())

@@ -94,6 +94,9 @@ final class SimThread: TimedWorkQueue, @unchecked Sendable {
         if !process.isAlive { world.bury(process) }
     }
 
+    /// The thread takes up no work before that time, as if one job lasted so long.
+    func keepBusy(until time: WorldTime) { busyUntil = max(busyUntil, time) }
+
     func noteSync() {
         let time = world.drawSyncTime(of: process.node)
         if role == .loop { world.now = world.now + time } else { syncTime = syncTime + time }

@@ -149,13 +149,7 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "planner-by-load", scenario: "membership", checker: .map, seeds: 60),
         PlantedBug(name: "removed-with-lease", scenario: "membership", checker: .cacheLines, seeds: 60),
         PlantedBug(name: "early-level", scenario: "rolling-upgrade", checker: .oldFormats, seeds: 60),
-        PlantedBug(
-            name: "downgrade-ignored",
-            scenario: "commits-upgrade",
-            checker: .oldFormats,
-            seeds: 10_000,
-            knownSeed: 9_300_014
-        ),
+        PlantedBug(name: "downgrade-ignored", scenario: "downgrade", checker: .oldFormats, seeds: 5),
         PlantedBug(name: "zones-ignored", scenario: "zones", checker: .zones, seeds: 10),
         PlantedBug(name: "exchanges-at-once", scenario: "zones", checker: .zones, seeds: 20),
         PlantedBug(name: "lost-zone-removed", scenario: "zones", checker: .zones, seeds: 20, knownSeed: 14),

@@ -5,6 +5,7 @@ import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
+import SynclineWire
 
 /// The scenarios whose only faults are those of a `FaultScript`.
 extension Scenario {
@@ -39,6 +40,11 @@ extension Scenario {
             growth.zones = "aabbcc".map { Zone(String($0)) }
             growth.replaceAfter = .milliseconds(2_000)
             swarm.nodes = growth.zones.count
+        },
+        growth("downgrade", "a node goes back to the older program while a peer's loop is busy") { swarm, growth, _ in
+            swarm.follow(FaultScript.downgradeBesideBusyLoop)
+            growth.origin = .oldProgram
+            (swarm.nodes, swarm.shards, swarm.loops, swarm.hasUnequalSettings) = (3, 2, 2, false)
         },
     ]
 }
@@ -89,6 +95,34 @@ extension FaultScript {
             .act { $0.killForAWhile($0.nodes[0]) },
             .reach(.snapshotInstalled),
             .reach(.recoveredFromSnapshot),
+        ])
+    }
+
+    /// A candidate asks for the time, and the loop answers when the asker has become a program that cannot read that.
+    fileprivate static func downgradeBesideBusyLoop() -> FaultScript {
+        var asker = 0
+        var since = WorldTime.zero
+        return FaultScript(steps: [
+            .act { world in
+                world.kill(world.nodes[2])
+                for node in world.nodes.prefix(2) { world.replaceProgram(of: node, by: HandshakePolicy.maxVersion) }
+            },
+            .wait(until: "an upgraded node stands in shard 1") { world in
+                let found = world.nodes.first { $0.isUp && $0.replicas[1]?.replica.raft.role == .candidate }
+                guard let found else { return false }
+                (asker, since) = (found.index, world.now)
+                world.nodes[1 - asker].process?.loops[1].thread.keepBusy(until: since + .milliseconds(3_000))
+                return true
+            },
+            .wait(until: "it has asked for the time") { $0.now >= since + .milliseconds(100) },
+            .act { $0.replaceProgram(of: $0.nodes[asker], by: OldFormats.peerVersion) },
+            .wait(until: "the loop has answered") { $0.now >= since + .milliseconds(4_000) },
+            .act { world in
+                for node in [world.nodes[asker], world.nodes[2]] {
+                    world.replaceProgram(of: node, by: HandshakePolicy.maxVersion)
+                }
+            },
+            .wait(until: "all nodes are up") { $0.nodes.prefix(3).allSatisfy(\.isUp) },
         ])
     }
 
