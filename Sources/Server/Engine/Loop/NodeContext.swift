@@ -193,9 +193,13 @@ package final class NodeContext: @unchecked Sendable {
 
     /// Files that were kept open for a follower's transfer which has ended are released. From the first loop only.
     func releaseIdleReaders(now: Instant) {
-        guard now >= nextRelease else { return }
-        nextRelease = now + .milliseconds(250)
-        if snapshots.hasReaders { background { [self] in snapshots.releaseIdleReaders() } }
+        guard now >= nextRelease, snapshots.hasReaders else { return }
+        // The helper may be busy with a snapshot for minutes, and one job is enough to wait for it.
+        nextRelease = .distantFuture
+        background { [self] in
+            snapshots.releaseIdleReaders()
+            loops[0].post(.perform { $0.context.nextRelease = $0.clock.now() + .milliseconds(250) })
+        }
     }
 
     /// The log says that the shard begins at this snapshot: older snapshots and segments may go.
