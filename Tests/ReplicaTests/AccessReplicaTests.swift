@@ -45,7 +45,7 @@ struct AccessReplicaTests {
     func fullDisk() throws {
         var solo = try SoloReplica()
         solo.ask(create)
-        solo.step(.storageShort(.space))
+        solo.fillDisk()
         guard case .busy = try solo.answer(create) else { throw ReplicaPair.Unexpected() }
         #expect(try solo.answer(revoke) == .access(.changed(version: 2)))
     }

@@ -87,12 +87,21 @@ struct BackingStoreReplicaTests {
     func fullDisk() throws {
         var shard = try BackingStoreShard()
         #expect(shard.set("1").written == [.done])
-        shard.solo.step(.storageShort(.space))
+        shard.solo.fillDisk()
         let reasons = shard.set("2").cacheNotices.map { envelope -> String in
             if case .refused(_, _, _, .busy(let reason)) = envelope.notice { reason } else { "\(envelope.notice)" }
         }
         #expect(reasons.count == 1 && reasons[0].contains("its disk is full"), "\(reasons)")
         #expect(shard.write(.remove(condition: .always, wantsOld: false)).written == [.count(1)])
+    }
+
+    @Test("a write waits for a disk that has just filled, and is carried out when there is room")
+    func passingShortage() throws {
+        var shard = try BackingStoreShard()
+        shard.solo.step(.storageShort(.space))
+        #expect(shard.set("1").cacheNotices.isEmpty && shard.version == nil)
+        shard.solo.step(.storageShort(nil))
+        #expect(shard.solo.pass(milliseconds: 10).written == [.done])
     }
 
     @Test("who waits for Redis too long is told to ask again")

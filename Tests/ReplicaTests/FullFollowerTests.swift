@@ -26,7 +26,7 @@ struct FullFollowerTests {
 
     private mutating func tell(_ shortage: Shortage?, to followers: Int...) {
         for follower in followers { trio.step((leader + follower) % 3, .storageShort(shortage)) }
-        trio.pass(500)
+        trio.pass(2_000)
     }
 
     @Test("one is sent no entries, and catches up when it has room")
@@ -37,6 +37,16 @@ struct FullFollowerTests {
         #expect(messages == [2, 1, 2])
         tell(nil, to: 1)
         #expect(messages == [2, 2, 2])
+    }
+
+    @Test("a leader whose own disk fills has publishes asked again and leads on, but only for a moment")
+    mutating func leaderWaits() throws {
+        trio.step(leader, .storageShort(.space))
+        try trio.ask()
+        trio.pass(1_000)
+        #expect(try trio.leader == leader && messages == [1, 1, 1])
+        trio.pass(3_000)
+        #expect(try trio.leader != leader)
     }
 
     @Test("if nothing can be committed without them, the leader refuses growth and sends them removals")

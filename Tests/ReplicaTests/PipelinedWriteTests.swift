@@ -147,7 +147,7 @@ struct PipelinedWriteTests {
         let large = set(String(repeating: "x", count: 201))
         let notices = shard.turn([(0, joined([write("a", large, 1), write("b", set("2"), 2)]))]).map(\.words)
         #expect(notices.count == 2 && notices[0].contains("outOfMemory") && notices[1].hasPrefix("[2] at"))
-        shard.solo.step(.storageShort(.space))
+        shard.solo.fillDisk()
         let later = joined([write("b", set("3"), 3), write("c", set(""), 4)])
         #expect(shard.turn([(0, later)]).map(\.words).contains("4: refused") && shard.value("c") == nil)
     }

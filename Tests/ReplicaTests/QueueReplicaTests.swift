@@ -312,7 +312,7 @@ struct QueueReplicaTests {
     func fullDisk() throws {
         var solo = try SoloReplica()
         _ = try solo.queue(publish([[1], [2], [3]]))
-        solo.step(.storageShort(.space))
+        solo.fillDisk()
         #expect(throws: SoloReplica.UnexpectedReply.self) { try solo.queue(publish([[4]])) }
         #expect(try solo.queue(.receive(Receive(queue: "q", count: 1))).contents.count == 1)
         #expect(solo.step(.snapshotWanted).snapshotJob != nil)

@@ -111,6 +111,12 @@ struct SoloReplica {
         return answer
     }
 
+    /// Leaves the disk full for so long that new work is refused.
+    mutating func fillDisk() {
+        step(.storageShort(.space))
+        pass(milliseconds: 1_500)
+    }
+
     mutating func storeSnapshot() throws {
         let job = try #require(step(.snapshotWanted).snapshotJob)
         let size = UInt64(job.encode().count)

@@ -16,6 +16,10 @@ package enum Shortage: Sendable, Equatable {
     /// The disks of so many followers that nothing can be committed without them.
     case followerDisks
 
+    /// How long new work waits before it is refused. A fast writer can fill a disk of the right size, in the moment
+    /// before a snapshot releases the log.
+    package var patience: Interval? { self == .space || self == .followerDisks ? .milliseconds(1_500) : nil }
+
     /// Says of a node what it lacks.
     package var reason: String {
         switch self {

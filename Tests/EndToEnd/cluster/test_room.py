@@ -39,10 +39,20 @@ def takes_writes(client, key="probe"):
 @pytest.mark.parametrize("count", [1, 3])
 def test_a_disk_of_the_size_that_the_manual_asks_for_refuses_no_write(count):
     with on_disks(count, 2 * KEYS * len(VALUE) + 6 * SEGMENT) as (cluster, _):
-        client = cluster[0].resp()
+        # Only a leader's own clients are slowed down before its disk is full.
+        clients = [node.resp() for node in cluster]
         for number in range(4 * KEYS):
-            client.must("SET", number % KEYS, VALUE)
+            clients[number // KEYS % count].must("SET", number % KEYS, VALUE)
         same([node.name for node in cluster if "new work is refused" in node.log()], [])
+
+
+@pytest.mark.needs("mounts")
+def test_a_command_that_is_longer_than_a_segment_needs_six_times_its_size_instead():
+    words = [word for number in range(200) for word in (number, VALUE)]
+    with on_disks(1, (2 + 6) * 200 * len(VALUE)) as (cluster, _):
+        client = cluster[0].resp()
+        for _ in range(20):
+            client.must("MSET", *words)
 
 
 @pytest.mark.needs("mounts")

@@ -58,7 +58,7 @@ struct StoreDemand: Sendable, Equatable {
 
 enum Admission: Equatable {
     case taken
-    /// It fits once the writes before it are applied, or once eviction or the spreading of keys has caught up.
+    /// It fits once the writes before it are applied, or once eviction, a spread or a snapshot has made room.
     case waits
     case refused(CacheRefusal)
 }
@@ -135,6 +135,7 @@ extension CacheHome {
 
     /// It is mutating only so that the home is not copied.
     mutating func judge(_ demand: StoreDemand, _ context: HomeContext) -> Admission {
+        if context.awaitsDisk, demand.bytes > 0 { return .waits }
         if context.store.isWrittenBack {
             // One alone passes, or a large value could never be written where the bound is small.
             let dirty = context.store.dirtyBytes

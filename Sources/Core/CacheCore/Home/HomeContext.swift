@@ -11,6 +11,8 @@ package struct HomeContext {
     /// What a node's store may hold in bytes, by this node's setting.
     package let maxBytes: Int
     let room: StoreRoom
+    /// Whether a disk has just filled, on which a snapshot may be about to make room.
+    let awaitsDisk: Bool
     /// What may wait to be written back.
     package let maxDirtyBytes: Int
     /// Whether every replica will be able to apply `CacheCommand.sets`.
@@ -29,6 +31,7 @@ package struct HomeContext {
         stamp: UInt64,
         maxBytes: Int = .max,
         room: StoreRoom = StoreRoom(),
+        awaitsDisk: Bool = false,
         maxDirtyBytes: Int = .max,
         sharesEntries: Bool = false,
         knowsEviction: Bool = false,
@@ -41,6 +44,7 @@ package struct HomeContext {
         self.stamp = stamp
         self.maxBytes = maxBytes
         self.room = room
+        self.awaitsDisk = awaitsDisk
         self.maxDirtyBytes = maxDirtyBytes
         self.sharesEntries = sharesEntries
         self.evicts = knowsEviction && store.policies.evicts

@@ -14,6 +14,7 @@ extension Replica {
             stamp: clock.stamp(at: now),
             maxBytes: configuration.maxCacheBytes,
             room: storeRoom,
+            awaitsDisk: awaitsDiskUntil != nil,
             maxDirtyBytes: configuration.maxDirtyCacheBytes,
             sharesEntries: nextRules >= .fourth,
             knowsEviction: nextRules >= .fifth,
@@ -155,7 +156,7 @@ extension Replica {
     private mutating func place(_ proposal: HomeProposal, _ now: Instant, _ effects: inout ReplicaEffects) {
         var index: LogIndex?
         var refusal: String?
-        if let shortage, refuses(.cache(proposal.command), for: shortage) {
+        if let shortage, awaitsDiskUntil == nil, refuses(.cache(proposal.command), for: shortage) {
             refusal = Self.refusal(for: shortage)
         } else {
             let envelope = CommandEnvelope(

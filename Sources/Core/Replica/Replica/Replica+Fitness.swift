@@ -38,7 +38,7 @@ extension Replica {
                 .outOfMemory
             } else if fitness.lacksLease, shard != .system {
                 .unable
-            } else if let shortage, !shortage.isOfFollowers {
+            } else if let shortage, !shortage.isOfFollowers, awaitsDiskUntil == nil || raft.role != .leader {
                 shortage == .space ? .diskFull : .full
             } else {
                 fitness.isAskedToDecline ? .asked : .willing

@@ -100,7 +100,7 @@ extension Replica {
             return read(.request(routed.request, routed.id, from: from), .readIndex, now, &effects)
         }
         if let shortage, refuses(command, for: shortage) {
-            return refuse(routed, to: from, Self.refusal(for: shortage), &effects)
+            return refuse(routed, to: from, for: shortage, &effects)
         }
         if case .queue(.publish(let publish)) = command, isCrowded(publish.queue) {
             let reason = "too many bytes published to \(publish.queue) wait to be committed"

@@ -10,18 +10,24 @@ extension Replica {
     /// The messages that may get a record by their first delivery while memory is short.
     static let spareRecords = 8_192
 
-    mutating func note(_ found: Shortage?) {
+    mutating func note(_ found: Shortage?, _ now: Instant) {
         shortage = found
+        awaitsDiskUntil = found?.patience.map { now + $0 }
         recordsAtShortage = state.queues.recordCount
     }
 
-    /// On each tick. A replica has to store whatever its leader accepts, so only the leader can refuse for it.
-    mutating func watchRoomOfFollowers(now: Instant) {
+    /// On each tick.
+    mutating func watchShortage(_ now: Instant, _ effects: inout ReplicaEffects) {
+        if let until = awaitsDiskUntil {
+            if now >= until { awaitsDiskUntil = nil }
+            tellFitness(now, &effects)
+        }
+        // A replica has to store whatever its leader accepts, so only the leader can refuse for it.
         guard shortage?.isOfFollowers ?? true else { return }
         var found: Shortage?
         if isLeading, raft.hasFollowerOutOfMemory(now: now) { found = .followerMemory }
         if isLeading, raft.needsFullFollower { found = .followerDisks }
-        if found != shortage { note(found) }
+        if found != shortage { note(found, now) }
     }
 
     /// What the shard takes of a node. Adding it up takes a step for each queue.
@@ -33,6 +39,17 @@ extension Replica {
         size.stateBytes = snapshots.nextStateBytes(of: state, last: raft.snapshotStateBytes)
         size.bodyBytes = Int(clamping: state.queues.bodyBytes)
         return size
+    }
+
+    /// While new work waits for the disk, the router is made to ask again.
+    mutating func refuse(
+        _ routed: RoutedRequest,
+        to node: NodeID,
+        for shortage: Shortage,
+        _ effects: inout ReplicaEffects
+    ) {
+        guard awaitsDiskUntil == nil else { return reply(.notLeader(hint: nil), routed.id, to: node, &effects) }
+        refuse(routed, to: node, Self.refusal(for: shortage), &effects)
     }
 
     func refuses(_ command: ShardCommand, for shortage: Shortage) -> Bool {

@@ -32,6 +32,8 @@ package struct Replica: Sendable {
     var lastTick = Instant.zero
     var snapshots: SnapshotSchedule
     var shortage: Shortage?
+    /// The time until which new work waits for a full disk, instead of being refused.
+    var awaitsDiskUntil: Instant?
     var recordsAtShortage = 0
     var fitness = Fitness()
     var digests = DigestHistory()
@@ -95,7 +97,7 @@ package struct Replica: Sendable {
             drive(.tick, now, &effects)
             if raft.hasForgotten { tellStanding(now, &effects) }
             keepTime(now, &effects)
-            watchRoomOfFollowers(now: now)
+            watchShortage(now, &effects)
             freeRoom(now, &effects)
         case .date(let milliseconds): clock.wall = (milliseconds, now)
         case .message(let from, .vote(let request), let number) where request.transfer && isLeading:
@@ -115,7 +117,7 @@ package struct Replica: Sendable {
         case .peerDisconnected(let node): disconnected(from: node, now, &effects)
         case .transferLeadership(let target): drive(.transferLeadership(to: target), now, &effects)
         case .storageShort(let shortage):
-            note(shortage)
+            note(shortage, now)
             tellFitness(now, &effects)
         case .declineLeadership(let declines):
             fitness.isAskedToDecline = declines

@@ -65,6 +65,9 @@ package final class ShardLoop: @unchecked Sendable {
     /// The next turn waits for the batch in flight.
     var isGathering = false
     var shortage: Shortage?
+    /// When the log is to tell of the shortage, and whether it has told of one.
+    private var refusesFrom: Instant?
+    private var hasRefused = false
     var disk = DiskStanding()
     private var nextLook = Instant.zero
     /// The time for all steps of the messages that have just been read together.
@@ -258,18 +261,19 @@ package final class ShardLoop: @unchecked Sendable {
         let found = status.shortage ?? (isDiskFull ? .space : context.memoryGuard.shortage)
         if found != shortage {
             shortage = found
-            if let refusal = status.refusal {
-                log.warning("new work is refused", metadata: ["error": "\(StorageError.short(refusal))"])
-            } else if let found {
-                log.warning("new work is refused", metadata: ["reason": "\(found.reason)"])
-            } else {
-                log.warning("new work is taken again")
-            }
+            refusesFrom = found.map { now + ($0.patience ?? .zero) }
             for case .some(let replica) in hosted {
                 step(replica.shard, .storageShort(shortage))
                 // A snapshot releases the log that it covers.
                 if case .memoryLimit = found { step(replica.shard, .snapshotWanted) }
             }
+        }
+        if let found, let from = refusesFrom, now >= from {
+            (refusesFrom, hasRefused) = (nil, true)
+            let cause = status.refusal.map { ["error": "\(StorageError.short($0))"] as Logger.Metadata }
+            log.warning("new work is refused", metadata: cause ?? ["reason": "\(found.reason)"])
+        } else if found == nil, exchange(&hasRefused, with: false) {
+            log.warning("new work is taken again")
         }
         if status.segments > maxSegments {
             // A snapshot that has been written pins the log until its record is there too.
