@@ -15,7 +15,8 @@ struct Checkers {
     var deadlocks: DeadlockCheck
     var queues: [QueueModel]
     var transfers = TransferRules()
-    var sqs = SQSRules()
+    /// One for each shard, because a router numbers its requests by shard.
+    var sqs: [SQSRules]
     /// The last forced release of each lock, as a log index.
     var breaks = LookupTable<LockModel.ObjectKey, LogIndex>()
     var reads = LinearizableReads()
@@ -35,6 +36,7 @@ struct Checkers {
         logMatching = Array(repeating: LogMatching(), count: swarm.shards)
         locks = (0..<swarm.shards).map { LockModel(shard: $0) }
         queues = (0..<swarm.shards).map { QueueModel(shard: $0, limits: limits.queues) }
+        sqs = Array(repeating: SQSRules(), count: swarm.shards)
         times = Array(repeating: TimeRules(), count: swarm.shards)
         cache = CacheModel(swarm: swarm)
         slots = SlotRules(shards: swarm.shards)

@@ -243,7 +243,7 @@ extension Simulation {
         }
         if case .cache(.commit(.redirect)) = outcome.envelope.command { probes.hit(.commitRedirected) }
         if swarm.hasSQSUsers {
-            checkers.sqs.apply(outcome, checkers.witnesses[shard].state.queues, &violations)
+            checkers.sqs[shard].apply(outcome, checkers.witnesses[shard].state.queues, &violations)
         } else {
             checkers.queues[shard].apply(outcome, checkers.witnesses[shard].state.queues, &violations)
             checkers.transfers.apply(outcome, shard, checkers.queues, &violations)
