@@ -176,6 +176,22 @@ struct LinkWatchTests {
         #expect(watch.lagsBehindLeader == (slowLinks == 1) && watch.hasWorseLinks(NodeID(1)) == (slowLinks == 2))
     }
 
+    @Test("a leader keeps its shards if the other end of a congested link has more slow links", arguments: [1, 2])
+    func narrowFollower(slowLinks: Int) {
+        var watch = LinkWatch()
+        for (peer, count) in [(NodeID(1), slowLinks), (NodeID(2), 0)] {
+            var answer = Pulse()
+            answer.pong = 0
+            answer.slowLinks = count
+            watch.connected(peer, version: PeerFeature.pulses.version)
+            _ = watch.heard(answer, from: peer, now: .zero)
+        }
+        let now = Instant.zero + .milliseconds(1_500)
+        for _ in 0..<3 { watch.echoEnded(from: NodeID(1), asked: .zero, now: now) }
+        _ = watch.tick(PulseState(), now: now)
+        #expect(watch.hindrance == (slowLinks == 1 ? .distant : nil))
+    }
+
     @Test("a node whose own links are congested gives up its lease once it leads nothing", arguments: [0, 1])
     func congestedMember(slowLinksOfLeader: Int) {
         var watch = LinkWatch()

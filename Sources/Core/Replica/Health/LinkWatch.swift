@@ -74,6 +74,8 @@ package struct LinkWatch: Sendable {
         /// One long round trip is most likely a pause of a process.
         var lasting: Interval? { roundTrips.count == LinkWatch.samples ? roundTrips.min() : nil }
 
+        var isLong: Bool { lasting ?? .zero >= slowRoundTrip }
+
         /// Whether it has just been slow, or is not timed yet. An echo that nobody repeats says nothing after a while.
         func seemsSlow(now: Instant) -> Bool {
             roundTrips.max() ?? slowRoundTrip >= slowRoundTrip || lateEchoes > 0 && now < nextEcho + echoInterval
@@ -225,8 +227,11 @@ package struct LinkWatch: Sendable {
         let isCutOff = own.state.redis == .unreachable && hasPeer(whoseRedisIs: .answering)
         cutOffSince = isCutOff ? cutOffSince ?? now : nil
         if let cutOffSince, now.since(cutOffSince) >= Self.redisPatience { return .cutOffFromRedis }
-        let slowLinks = links.count { congestedUntil[$0.key] != nil || $0.value.lasting ?? .zero >= Self.slowRoundTrip }
-        let isWorse = slowLinks > 0 && links.contains { $0.value.heard?.slowLinks ?? .max < slowLinks + brokenLinks }
+        let slowLinks = links.count { congestedUntil[$0.key] != nil || $0.value.isLong }
+        // Only leaders notice congestion, so their peers seem better off. If the other end is to blame, each of them
+        // would take the shards, find the same and pass them on.
+        let mayBeToBlame = links.contains { congestedUntil[$0.key] == nil ? $0.value.isLong : !hasWorseLinks($0.key) }
+        let isWorse = mayBeToBlame && links.contains { $0.value.heard?.slowLinks ?? .max < slowLinks + brokenLinks }
         return pace.handsOver(isWanted: isWorse, now: now) ? .distant : nil
     }
 }
