@@ -89,6 +89,18 @@ struct CacheLeaseTests {
         }
     }
 
+    @Test("a late request does not bring back a member that was removed as a suspect", arguments: [true, false])
+    mutating func lateRequest(isSuspected: Bool) throws {
+        if isSuspected { shard.ask(.cache(.suspect(member))) }
+        shard.pass(milliseconds: 3_000)
+        try #require(members.isEmpty)
+        #expect(try verdict(member, .first) == (isSuspected ? .ended : .refused))
+        #expect(members == (isSuspected ? [] : [member]))
+        let next = CacheMember(node: member.node, incarnation: member.incarnation + 1)
+        shard.ask(.cache(.lease(next)))
+        #expect(members == [next])
+    }
+
     @Test("a new leader waits for a dead member as long as the log says", arguments: [true, false])
     func successor(isShort: Bool) throws {
         var trio = try Trio()

@@ -15,6 +15,8 @@ package struct CacheTimekeeper: Sendable {
     /// answer to a renewal; a node counts from the sending of its request, and less.
     package let duration: Interval
     private var leases = OrderedMap<NodeID, Grant>()
+    /// Each node's last member that was removed as a suspect.
+    private var expelled = OrderedMap<NodeID, CacheMember>()
     #if PLANTED_BUGS
         package var plantedBug: PlantedCacheBug?
     #endif
@@ -27,11 +29,18 @@ package struct CacheTimekeeper: Sendable {
         observe(view, now: now)
     }
 
-    package mutating func stopLeading() { leases = OrderedMap() }
+    package mutating func stopLeading() { (leases, expelled) = (OrderedMap(), OrderedMap()) }
+
+    /// Whether a member must not join again. Its requests may go on arriving over the narrow link that made it a
+    /// suspect, and each would make the homes wait for it anew.
+    package func hasExpelled(_ member: CacheMember) -> Bool { expelled[member.node] == member }
 
     /// The log has changed who is a member.
     package mutating func observe(_ view: CacheView, now: Instant) {
-        for node in leases.keys where view.member(node) != leases[node]?.member { leases[node] = nil }
+        for (node, grant) in leases where view.member(node) != grant.member {
+            if grant.isSuspected { expelled[node] = grant.member }
+            leases[node] = nil
+        }
         for member in view.members where leases[member.node] == nil {
             leases[member.node] = Grant(member: member, lease: Lease(duration, now: now))
         }

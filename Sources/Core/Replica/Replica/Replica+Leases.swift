@@ -25,7 +25,9 @@ extension Replica {
             // A successor knows only the log, so a long lease has to be there first.
             return choice.isShort || choice != state.cache.leaseChoices[member] ? .short : .long
         }
-        guard !state.cache.leaseChoices.hasEnded(member, in: state.cache.view) else { return .ended }
+        guard !state.cache.leaseChoices.hasEnded(member, in: state.cache.view),
+            !leadership.cacheTimekeeper.hasExpelled(member)
+        else { return .ended }
         if shard == .system, (state.cache.view.member(member.node)?.incarnation ?? 0) < member.incarnation {
             proposeInternal(.cache(.join(member)), now, &effects)
         }
