@@ -305,11 +305,18 @@ package struct PlantedBug: Sendable {
             seeds: 200,
             knownSeed: 39
         ),
-        PlantedBug(name: "loss-taken-for-tear", scenario: "trouble", checker: .durability, seeds: 200, knownSeed: 21),
+        PlantedBug(
+            name: "loss-taken-for-tear",
+            scenario: "trouble",
+            checker: .durability,
+            seeds: 200,
+            knownSeed: 31,
+            others: [.members]
+        ),
         PlantedBug(name: "log-not-scrubbed", scenario: "trouble", checker: .liveness, seeds: 200, knownSeed: 18),
         PlantedBug(name: "step-back-forgotten", scenario: "trouble", checker: .clusterTime, seeds: 200),
-        PlantedBug(name: "election-ignores-disks", scenario: "trouble", checker: .service, seeds: 200, knownSeed: 23),
-        PlantedBug(name: "leads-without-lease", scenario: "trouble", checker: .service, seeds: 600, knownSeed: 369),
+        PlantedBug(name: "election-ignores-disks", scenario: "trouble", checker: .service, seeds: 200, knownSeed: 98),
+        PlantedBug(name: "leads-without-lease", scenario: "trouble", checker: .service, seeds: 600, knownSeed: 480),
         PlantedBug(
             name: "requests-behind-catch-up",
             scenario: "trouble",
