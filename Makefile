@@ -113,7 +113,7 @@ coverage: ## Print the share of each module's lines that `make test` reaches, an
 sim-coverage: tools ## Print the share of the lines of the engine, storage and the services that seeds alone reach.
 	@$(CHECKS) sim-coverage
 
-old-program: tools ## Build the releases that the tests of mixed versions need.
+old-program: tools ## Build the last release, which the tests of mixed versions need.
 	@scripts/old-program.sh
 
 .build-old/syncline-%: | tools
@@ -176,7 +176,7 @@ s3-run: $(BUILT) ## Upload backups to an S3 server on loopback with rclone, brea
 
 ##@ Measure
 .PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures lock-figures
-.PHONY: memory-figures fifo-figures collection-figures size-figures layout-figures
+.PHONY: memory-figures fifo-figures collection-figures size-figures
 
 bench: $(BUILT) ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
 ifeq ($(BENCH),all)
@@ -209,10 +209,6 @@ cache-figures: $(BUILT) ## Measure the cache's memory, hits, sets, gets and hot 
 collection-figures: $(BUILT) ## Measure collections, bitmaps and job workers beside Redis, or some (ARGS="groups rq").
 	@scripts/setup.sh applications
 	@$(LIBRARY_RUN).collection_figures $(ARGS)
-
-layout-figures: $(BUILT) .build-old/syncline-177d170 ## Measure jobs and their log entries beside spread keys of 0.13.0.
-	@scripts/setup.sh applications
-	@$(LIBRARY_RUN).layout_figures --old .build-old/syncline-177d170 $(ARGS)
 
 memory-figures: $(BUILT) ## Measure the memory of messages, keys, connections and exports, and a node at its limit.
 	@scripts/setup.sh redis

@@ -97,4 +97,4 @@ jobs:
           GH_REPO: ${{ github.repository }}
         run: |
           gh release create "$GITHUB_REF_NAME" release/* --draft --verify-tag \
-            --title "Syncline ${GITHUB_REF_NAME#v}" --notes "Read docs/UPGRADING.md before you upgrade a cluster."
+            --title "Syncline ${GITHUB_REF_NAME#v}" --notes "Read CHANGELOG.md before you upgrade a cluster."

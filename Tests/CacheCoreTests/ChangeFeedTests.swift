@@ -99,18 +99,4 @@ struct ChangeFeedTests {
         #expect(PrefixSubscription.covering(many.dropLast().map { [$0] }).count == 64)
         #expect(PrefixSubscription.covering(many.map { [$0] }) == [[]])
     }
-
-    @Test("a home below peer version 10 hears nothing of feeds, uses and policies")
-    func olderHome() {
-        var effects = RequestorEffects()
-        let requests: [HomeRequest] = [.uses([]), .subscribe(.init()), .synchronised(view: CacheView(), policies: 1)]
-        effects.send = requests
-        effects.adapt(toPeerVersion: 10)
-        #expect(effects.send == requests)
-        effects.adapt(toPeerVersion: 9)
-        #expect(effects.send == [.synchronised(view: CacheView())])
-        effects.send = requests
-        effects.adapt(toPeerVersion: 0)
-        #expect(effects.send.isEmpty, "a home of unknown version is not told that there are no policies")
-    }
 }

@@ -246,6 +246,7 @@ struct HomeTable {
     private func name(_ command: CacheCommand) -> String {
         switch command {
         case .write(_, let payload): payload.data == nil ? "write" : "write on data"
+        case .sets: "write"
         case .persist: "data"
         case .expire: "expiry"
         case .commit(let command): String("\(command)".prefix { $0 != "(" })

@@ -27,7 +27,6 @@ struct LoneHome {
             stamp: stamp,
             maxBytes: maxBytes,
             room: room,
-            knowsEviction: true,
             hasPeers: hasPeers,
             index: index
         )

@@ -12,8 +12,7 @@ extension SmallWorld {
                 store: usual.store,
                 now: usual.now,
                 stamp: usual.stamp,
-                maxBytes: 0,
-                knowsEviction: true
+                maxBytes: 0
             )
             machine.evictIfDue(full, &effects)
         }

@@ -191,7 +191,7 @@ extension SmallWorld {
         var effects = RequestorEffects()
         body(&box.requestor, now(node), &effects)
         noteRequests(node)
-        if plan.sharesEntries { effects.adapt(toPeerVersion: PeerFeature.rules(.newest).version) }
+        if plan.sharesEntries { effects.joinSets() }
         for request in effects.send {
             guard let home = box.requestor.home, let member = box.requestor.member else {
                 fail("node \(node) asks a home that it does not know")
@@ -325,12 +325,7 @@ extension SmallWorld {
     // MARK: Homes
 
     func context(_ home: Int) -> HomeContext {
-        HomeContext(
-            store: homes[home].replica.state.store,
-            now: homeNow,
-            stamp: stamp,
-            sharesEntries: plan.sharesEntries
-        )
+        HomeContext(store: homes[home].replica.state.store, now: homeNow, stamp: stamp)
     }
 
     mutating func onHome(_ home: Int, _ body: (inout CacheHome, HomeContext, inout HomeEffects) -> Void) {

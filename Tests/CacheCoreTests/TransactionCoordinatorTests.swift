@@ -17,12 +17,10 @@ private struct Desk {
     var effects = TransactionEffects()
     var now = Instant.zero
 
-    init(_ reach: TransactionCoordinator.Reach = .full, configure: (inout TransactionConfiguration) -> Void = { _ in })
-    {
+    init(configure: (inout TransactionConfiguration) -> Void = { _ in }) {
         var configuration = TransactionConfiguration(origin: 1, shardCount: 2)
         configure(&configuration)
         coordinator = TransactionCoordinator(configuration: configuration)
-        coordinator.reach = reach
     }
 
     mutating func begin(_ task: TransactionTask) {
@@ -216,20 +214,18 @@ struct CommitCoordinatorTests {
         #expect(desk.effects.send.map(\.timeout) == [.milliseconds(5_000)])
     }
 
-    @Test("a snapshot is refused when its values are too large, or keep changing and cannot be held")
+    @Test("a snapshot is refused when its values are too large")
     func refusedLooks() {
-        var desk = Desk(.oneKey) { $0.maxCollects = 2 }
-        desk.begin(.consistentRead(Desk.keys))
-        desk.read(versions: 1, 1, 1, 2, 1, 3)
+        var desk = Desk()
         desk.begin(.consistentRead((0..<17).map { CacheKey("\($0)") }))
         let large = LineData(value: Array(repeating: 0, count: CacheLimits.valueBytes), version: .zero)
         for _ in 0..<17 { desk.complete(.read(large, .shared)) }
-        #expect(desk.results == [.refused(.needsUpgrade), .refused(.tooLarge)])
+        #expect(desk.results == [.refused(.tooLarge)])
     }
 
-    @Test("one key needs only single writes, so it works beside older nodes")
+    @Test("one key needs only single writes")
     func oneKey() {
-        var desk = Desk(.oneKey)
+        var desk = Desk()
         let version = CacheVersion(index: 8)
         desk.begin(.commit(CacheTransaction([TransactionStep(key, [.add(1), .get])]), .replicated))
         #expect(desk.write == WritePayload(earlier: [.add(1)], .get))
@@ -246,23 +242,11 @@ struct CommitCoordinatorTests {
 
         desk.begin(.commit(CacheTransaction([TransactionStep(key, if: .absent, [.add(1)])]), .replicated))
         desk.read(versions: 8)
-        desk.begin(.commit(Desk.both, .replicated))
         let expected: [TransactionResult] = [
             .committed([StepOutcome([.count(1), .done], version)]), .committed([StepOutcome([.count(7)], version)]),
-            .conflict(key), .refused(.needsUpgrade),
+            .conflict(key),
         ]
         #expect(desk.results == expected && desk.sent == "")
-    }
-
-    @Test("a commit waits a moment for a level that is about to begin", arguments: [true, false])
-    func level(begins: Bool) {
-        var desk = Desk(.starting)
-        desk.begin(.commit(Desk.both, .replicated))
-        desk.pass(1_999)
-        #expect(desk.effects.isEmpty)
-        if begins { desk.coordinator.reach = .full }
-        desk.pass(1)
-        #expect(begins ? desk.sent == "hold 0, prepare 1" : desk.results == [.refused(.needsUpgrade)])
     }
 
     @Test("commits that share a key take turns, and a hold that is never ended lasts until its deadline")

@@ -39,14 +39,19 @@ private struct Shard {
 
 @Suite("Commits in a shard's state")
 struct TransactionStateTests {
-    @Test("from rule set 10 on, an operation beyond a limit fails its commit", arguments: [RuleSet.ninth, .tenth])
+    @Test(
+        "from rule set 10 on, an operation beyond a limit fails its commit",
+        arguments: [RuleSet.release13, .release14]
+    )
     func beyondLimit(rules: RuleSet) {
         var shard = Shard()
         shard.state.follow(rules)
         shard.commit(TransactionStep(a, [.collection(.init(.set, .put([Member(name: [1])], replaces: false)))]))
         let read = CollectionOperation(.set, .sample(count: 9_000, .repeating, seed: 1))
         let answer = shard.commit(TransactionStep(a, [.collection(read), .delete]))
-        #expect((answer == .refused(.tooLarge)) == (rules == .tenth) && shard.state.holds(a) == (rules == .tenth))
+        #expect(
+            (answer == .refused(.tooLarge)) == (rules == .release14) && shard.state.holds(a) == (rules == .release14)
+        )
     }
 
     @Test("all steps are carried out if every condition holds, and none otherwise")

@@ -173,9 +173,10 @@ extension RealProcesses {
                 let header = try #require(try PeerFrame.header(answer))
                 let body = answer.dropFirst(FrameHeader.byteCount).prefix(header.bodyBytes)
                 let reply = try Handshake.decodeReply(header, body: Array(body))
-                // Level 7 needs version 18 of the peer protocol.
-                #expect(reply == .refused(.wrongVersion(min: 18, max: HandshakePolicy.maxVersion)))
-                try eventually("the node says so") { node.log.contains("no common protocol version") }
+                #expect(
+                    reply == .refused(.wrongVersion(min: HandshakePolicy.minVersion, max: HandshakePolicy.maxVersion))
+                )
+                try eventually("the node says so") { node.log.contains("does not speak protocol version") }
                 for member in cluster.nodes { try member.waitUntilReady() }
             }
         }

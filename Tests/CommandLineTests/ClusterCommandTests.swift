@@ -89,7 +89,8 @@ struct ClusterCommandTests {
         #expect(try findings("active", "active", "active", "down", missing: 1)[0] == #"warning ["n3"] Follow"#)
         #expect(try findings("active", "active", "active", "down") == [#"warning ["n3"] Bring "#])
         #expect(try findings("active", "active", "draining") == [#"warning ["n2"] Add a "#])
-        for level in 1...6 { #expect(try findings("active", level: level) == ["warning [] Run 's"]) }
+        #expect(try findings("active", level: 1) == ["warning [] Start "])
+        for level in 2...6 { #expect(try findings("active", level: level) == ["warning [] Run 's"]) }
     }
 
     @Test("the doctor names the zones, the shards that depend on one, and nodes without one")

@@ -34,20 +34,3 @@ def pytest_runtest_makereport():
 @pytest.fixture(scope="session")
 def old_program():
     return harness.old_program() or pytest.skip("The last release's program is missing. `make old-program` builds it.")
-
-
-def released_program(commit):
-    path = harness.ROOT / f".build-old/syncline-{commit}"
-    return str(path) if path.exists() else pytest.skip(f"{path} is missing. `make old-program` builds it.")
-
-
-@pytest.fixture(scope="session")
-def level_3_program():
-    """The release from before zones, databases and SQS, for tests of what has to wait for an upgrade from it."""
-    return released_program("fb1f45c")
-
-
-@pytest.fixture(scope="session")
-def level_5_program():
-    """The release from before collections and rule set 7."""
-    return released_program("a4bfde6")

@@ -50,7 +50,10 @@ extension FuzzTarget {
         guard part != .manifest else { return _ = try BodyManifestCodec.decode(body) }
         var limits = ShardLimits()
         limits.isCacheWrittenBack = part == .stateBesideRedis
-        try checkRoundTrip(of: body) { try ShardState(decoding: $0, shard: .system, limits: limits).encoded() }
+        try checkRoundTrip(of: body) { bytes in
+            let state = try ShardState(decoding: bytes, shard: .system, limits: limits)
+            return state.rules >= .previous ? state.encoded() : bytes
+        }
     }
 
     /// A node that accepts something writes it again, and must be able to start from that.

@@ -43,7 +43,7 @@ struct NodeSamples {
         _ = world.run()
         shapes = []
         for message in messages { add(message) }
-        for state in states { add(state) }
+        for state in states where state.rules >= .previous { add(state) }
     }
 
     private mutating func add(_ message: PeerMessage) {

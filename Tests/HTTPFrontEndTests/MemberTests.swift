@@ -183,13 +183,9 @@ struct MemberTests {
     func upgrade() {
         var overview = ClusterOverview()
         overview.nodes = FakeCluster(nodes: 3, silent: [2]).members.map { ($0, nil) }
-        overview.nodes[1].member.level = 1
-        #expect(
-            UpgradeState(level: 1, overview).waitsFor
-                == "node-1 to be restarted with the newer program; node-2 to answer, or to be left out"
-        )
+        #expect(UpgradeState(level: 1, overview).waitsFor == "node-2 to answer, or to be left out")
         overview.nodes.removeLast(2)
-        #expect(UpgradeState(level: 1, overview).waitsFor?.hasPrefix("an operator") == true)
+        #expect(UpgradeState(level: 1, overview).waitsFor == "the next reports of the nodes")
         #expect(UpgradeState(level: ClusterMap.newestLevel, overview).waitsFor == nil)
     }
 

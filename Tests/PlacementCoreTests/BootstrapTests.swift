@@ -95,7 +95,7 @@ private func stored<Value: ByteCodable>(_ value: Value) throws -> Value {
 
     @Test func theFirstMapHasLevelTwoAndKeepsTheWantedCopies() throws {
         let map = try stored(plan(0).map())
-        #expect(map.canGrow && map.replicas == 3 && map.nodes == [empty(1).node, empty(2).node])
+        #expect(map.isFormed && map.replicas == 3 && map.nodes == [empty(1).node, empty(2).node])
         #expect(map.placement.map(\.count) == [2, 2, 2, 2])
     }
 

@@ -24,7 +24,7 @@ struct KeyShardsTests {
     mutating func untouched() {
         cluster.run(30)
         var older = cluster.map
-        older.level = ClusterMap.collectionLevel
+        older.level = ClusterMap.pieceLevel - 1
         var (one, other) = (ByteWriter(), ByteWriter())
         one.put(cluster.map)
         other.put(older)

@@ -79,6 +79,6 @@ struct LetterRestoreTests {
         command.encode(into: &writer)
         var reader = ByteReader(writer.bytes)
         #expect(try QueueCommand.stored(0, decoding: &reader).unpacked() == message)
-        #expect(try QueueCommand(decoding: &reader) == command && command.rules == .eleventh)
+        #expect(try QueueCommand(decoding: &reader) == command)
     }
 }

@@ -32,7 +32,7 @@ struct QueueBadInputTests {
         limits.publishBytes = 25
         let state = QueueState(shard: ShardID(7), limits: limits)
         #expect(state.validate(publish { $0.body = [] }) == nil)
-        #expect(state.validate(publish { $0.body = [] }, by: .first) == .emptyBody)
+        #expect(state.validate(publish { $0.body = [] }, by: .firstRelease) == .emptyBody)
         #expect(state.validate(publish { $0.body = Array(repeating: 0, count: 10) }) == nil)
         #expect(state.validate(publish { $0.body = Array(repeating: 0, count: 11) }) == .tooLarge(limit: 10))
         let three = Array(repeating: PublishMessage(body: Array(repeating: 0, count: 9)), count: 3)

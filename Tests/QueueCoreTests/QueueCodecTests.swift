@@ -193,7 +193,6 @@ struct QueueCodecTests {
             .settle(Settle(queue: "q", receipts: [], settlement: .hold(milliseconds: 4))),
         ]
         commands.forEach(command)
-        #expect(commands.allSatisfy { $0.rules == .sixth } && Self.commands.allSatisfy { $0.rules == .first })
         [.described("q"), .find("q", .vacant), .transfer("q", ticket: LogIndex(3))].forEach(query)
         response(.transferred(3))
         response(world.state.query(.described("far"), stamp: 0))
@@ -234,13 +233,12 @@ struct QueueCodecTests {
     }
 
     /// A state with something in every table.
-    private static func richWorld(_ rules: RuleSet = .newest) -> QueueWorld {
+    private static func richWorld() -> QueueWorld {
         var world = QueueWorld()
-        world.state.rules = rules
         world.checksSnapshots = false
         world.declare("q") {
             $0.maxAttempts = 1
-            $0.deadLetter = rules < .sixth ? "graves" : "{q}graves"
+            $0.deadLetter = "{q}graves"
         }
         world.open("c")
         world.publish("q", 2) { $0.key = "k" }
@@ -262,7 +260,6 @@ struct QueueCodecTests {
         world.publish("s", 3)
         world.settle("s", world.receive("s", 2), .reject(reason: "no"))
         world.answer(.redrive(Redrive(queue: "s", rate: 1)))
-        guard rules >= .sixth else { return world }
         var far = QueueSettings()
         (far.deadLetter, world.keepsContents) = ("graves", true)
         world.apply(.create("far", far, ["a": "b"]))
@@ -305,7 +302,5 @@ struct QueueCodecTests {
         #expect(formatPin(Self.commands, QueueCommand.encode, QueueCommand.init(decoding:)) == "6af8ede9 c58d5064")
         #expect(formatPin(Self.queries, QueueQuery.encode, QueueQuery.init(decoding:)) == "b1bbef59 b403a289")
         #expect(formatPin(Self.responses, QueueResponse.encode, QueueResponse.init(decoding:)) == "f7e5d197 3781d71b")
-        let state = Self.richWorld(.fifth).state
-        #expect(formatPin([state], QueueState.encode, { try QueueState(decoding: &$0) }) == "981c37ab e543611f")
     }
 }

@@ -49,11 +49,10 @@ struct QueueDeclarationTests {
     @Test("what was made while the first rules stood takes a declaration too")
     func raisedRules() {
         var world = QueueWorld()
-        world.state.rules = .first
+        world.state.rules = .firstRelease
         world.publish("q")
         world.declare("p") { $0.maxLength = 3 }
-        world.state.forgetPlainDeclarations()
-        world.state.rules = .newest
+        world.raise(to: .newest)
         #expect(world.declare("q") { $0.maxLength = 4 } == .declared(created: false))
         #expect(isExists(world.declare("p") { $0.maxLength = 4 }))
     }
@@ -74,7 +73,7 @@ struct QueueDeclarationTests {
     @Test("by the first rules a queue is what its publish made it")
     func firstRules() {
         var world = QueueWorld()
-        world.state.rules = .first
+        world.state.rules = .firstRelease
         world.publish("q")
         #expect(isExists(world.declare("q") { $0.maxLength = 3 }))
         world.declare("p") { $0.deadLetter = "{p}.dead" }

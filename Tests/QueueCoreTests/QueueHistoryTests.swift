@@ -29,15 +29,6 @@ struct QueueHistoryTests {
         #expect(back.map(\.firstDelivered) == [100_020])
     }
 
-    @Test("below rule set 6 nothing new is stored or answered")
-    func olderRules() {
-        var world = QueueWorld()
-        world.state.rules = .fifth
-        world.publish("q")
-        let response = QueueResponse.received(world.receive("q"))
-        #expect(response == response.withoutHistories && world.encoded().first == 1)
-    }
-
     @Test("a transfer is bounded in letters and in bytes", arguments: [(1, 300, 256), (400_000, 3, 2)])
     func batch(bytes: Int, count: Int, expected: Int) {
         var world = QueueWorld()

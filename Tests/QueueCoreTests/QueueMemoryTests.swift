@@ -14,7 +14,7 @@ struct QueueMemoryTests {
         world.answer(world.view("q") == nil ? .declare("q", settings) : .update("q", settings))
     }
 
-    @Test("stored messages keep their time, without a record from rule set 7 on", arguments: [RuleSet.sixth, .seventh])
+    @Test("stored messages keep their time, without a record since 0.13.0", arguments: [RuleSet.release7, .release13])
     mutating func retention(rules: RuleSet) {
         world.state.rules = rules
         for lifetime: UInt64 in [3_000, 0, 3_000, 1_000] {
@@ -24,7 +24,7 @@ struct QueueMemoryTests {
             world.advance(100)
         }
         world.publish("q") { $0.tenant = "t" }
-        #expect(world.state.store.extras.count == (rules == .sixth ? 4 : 0))
+        #expect(world.state.store.extras.count == (rules == .release7 ? 4 : 0))
         world.state.rules = .newest
         world.restart()
         #expect(world.peek("q", .ready).map(\.expires) == [103_000, nil, 103_200, 101_300, 101_400])
@@ -152,7 +152,10 @@ struct QueueMemoryTests {
         #expect(world.view("q")?.oldestReadyMilliseconds == 500)
     }
 
-    @Test("groups and dedup ids of a purged burst go without another publish", arguments: [RuleSet.sixth, .seventh])
+    @Test(
+        "groups and dedup ids of a purged burst go without another publish",
+        arguments: [RuleSet.release7, .release13]
+    )
     mutating func burst(rules: RuleSet) {
         world.state.rules = rules
         world.checksSnapshots = false
@@ -168,8 +171,8 @@ struct QueueMemoryTests {
         #expect(world.state.memoryBytes > empty.memory + 3_000 * 150)
         world.apply(.purge("q"))
         world.advance(1_000 + QueueLimits.dedupSlackMilliseconds)
-        #expect((world.state.memoryBytes < empty.memory + 10_000) == (rules == .seventh))
-        #expect((world.encoded().count < empty.snapshot + 100) == (rules == .seventh))
+        #expect((world.state.memoryBytes < empty.memory + 10_000) == (rules == .release13))
+        #expect((world.encoded().count < empty.snapshot + 100) == (rules == .release13))
     }
 
     @Test("a dedup window agrees with a list, also when expired ids come again")

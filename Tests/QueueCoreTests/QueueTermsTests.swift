@@ -8,13 +8,12 @@ struct QueueTermsTests {
     @Test func aMessageThatWasDelayedBeforeTheUpgradeIsNotOvertaken() {
         var world = QueueWorld()
         world.checksSnapshots = false
-        world.state.rules = .seventh
+        world.state.rules = .release7
         let first = world.publish("q.fifo") { message in
             message.key = "k"
             message.schedule = .after(milliseconds: 100)
         }
-        world.state.noteGroupDelays()
-        world.state.rules = .eighth
+        world.raise(to: .release13)
         world.publish("q.fifo") { $0.key = "k" }
         #expect(world.receive("q.fifo").isEmpty)
         world.advance(100)
@@ -62,7 +61,9 @@ struct QueueTermsTests {
         #expect(world.view("q")?.depth.dead == 1)
     }
 
-    @Test(arguments: [RuleSet.eighth, .ninth]) func aResumeEndsTheReceivesThatItsConsumerHasAbandoned(rules: RuleSet) {
+    @Test(arguments: [RuleSet.release7, .release13]) func aResumeEndsTheReceivesThatItsConsumerHasAbandoned(
+        rules: RuleSet
+    ) {
         var world = QueueWorld()
         world.checksSnapshots = false
         world.state.rules = rules
@@ -74,6 +75,6 @@ struct QueueTermsTests {
         }
         world.apply(.resumeConsumer("c", []))
         world.publish("q")
-        #expect(world.view("q")?.depth.ready == (rules == .ninth ? 1 : 0))
+        #expect(world.view("q")?.depth.ready == (rules == .release13 ? 1 : 0))
     }
 }

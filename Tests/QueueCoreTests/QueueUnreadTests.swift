@@ -38,7 +38,7 @@ struct QueueUnreadTests {
     @Test("by the first rules whoever has waited longest is served")
     func firstRules() {
         var world = QueueWorld()
-        world.state.rules = .first
+        world.state.rules = .firstRelease
         world.declare("q") { $0.leaseMilliseconds = 1_000 }
         let waits = (0..<3).map { _ in wait(&world) }
         world.publish("q")

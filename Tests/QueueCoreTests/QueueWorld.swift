@@ -35,7 +35,7 @@ struct QueueWorld {
         let context = ApplyContext(index: LogIndex(index), term: term, stamp: stamp, request: request)
         state.apply(command, context, into: &effects)
         if checksInvariants { state.checkInvariants() }
-        if checksSnapshots { checkSnapshot() }
+        if checksSnapshots, state.rules >= .previous { checkSnapshot() }
         deadBodies += effects.deadBodies
         if keepsContents, case .publish(let publish) = command { keep(publish) }
         if case .transfer(let transfer) = command { keep(transfer.publish) }
@@ -74,6 +74,10 @@ struct QueueWorld {
             all.deadBodies += effects.deadBodies
         }
         return all
+    }
+
+    mutating func raise(to rules: RuleSet) {
+        state.raise(to: rules, ApplyContext(index: .zero, term: .zero, stamp: 0, request: .internal))
     }
 
     func encoded() -> [UInt8] {

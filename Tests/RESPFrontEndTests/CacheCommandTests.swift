@@ -310,7 +310,7 @@ struct CacheCommandTests {
         let talk = try CacheTalk(world)
         let (b, c, d) = (CacheKey("b"), CacheKey("c"), CacheKey("d"))
         // Only then does MSET go key by key.
-        world.cache.hasOldNodes = true
+        world.cache.commitRefusal = .tooLarge
         world.cache.failures = [b: .busy(reason: "r")]
         #expect(
             try talk.say("MSET a 1 b 2 c 3")
@@ -347,7 +347,7 @@ struct CacheCommandTests {
         let talk = try CacheTalk(world)
         let odd: [UInt8] = Array("'\\".utf8) + [0x0d, 0x0a, 0xff, 0x00]
         let long = [UInt8](repeating: UInt8(ascii: "k"), count: 100)
-        world.cache.hasOldNodes = true
+        world.cache.commitRefusal = .tooLarge
         var words: [[UInt8]] = [Array("MSET".utf8)]
         for key in [odd, long] + (0..<20).map({ Array("k\($0)".utf8) }) {
             world.cache.failures[CacheKey(key)] = .unknown(reason: "r")

@@ -130,17 +130,6 @@ struct TransactionTests {
         #expect(talk.cache.commits.count == 2)
     }
 
-    @Test("beside older nodes one key and reads work, and MSET goes key by key")
-    func oldNodes() throws {
-        let talk = try CacheTalk()
-        talk.cache.hasOldNodes = true
-        let refusal = "-\(Problem(TransactionRefusal.needsUpgrade).line)/"
-        #expect(refusal.hasPrefix("-UPGRADEFIRST several keys"))
-        #expect(try talk.say("MSET a 1 b 2|MULTI|INCR a|EXPIRE a 9|EXEC") == "+OK/" + opening(2) + "*2/:2/:1/")
-        #expect(try talk.say("MULTI|GET a|GET b|EXEC") == opening(2) + "*2/$1/2/$1/2/")
-        #expect(try talk.say("MULTI|INCR a|INCR b|EXEC|RENAME a c") == opening(2) + refusal + refusal)
-    }
-
     @Test("MSET is one commit that keeps its place among the writes of its keys")
     func setAll() throws {
         let talk = try CacheTalk()

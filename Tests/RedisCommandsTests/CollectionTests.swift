@@ -70,7 +70,7 @@ struct CollectionTests {
     func released() throws {
         var maker = CommandMaker(seed: 3, onlyReleased: true)
         var keys = Keyspace()
-        keys.isUpgraded = false
+        keys.countsRemovals = false
         keys.encodings = []
         for _ in 0..<1_500 { keys.run(maker.next()) }
         let all = try #require(keys.encodings)

@@ -32,7 +32,8 @@ struct Keyspace: CollectionKeys {
     var values: [String: CollectionValue] = [:]
     var limits = CollectionLimits()
     var isRESP3 = true
-    var isUpgraded = true
+    /// Releases before 0.14.0 logged no operation that counts what it removes from a stream.
+    var countsRemovals = true
     var now: UInt64 = 0
     /// The inverses of the last command's edits, or nil if it has replaced a key.
     private(set) var undo: [(key: String, edit: CollectionEdit)]? = []
@@ -46,6 +47,9 @@ struct Keyspace: CollectionKeys {
     var isTrial: Bool { false }
 
     mutating func perform(_ operation: CollectionOperation, at place: Int) -> CollectionAnswer {
+        var options = operation.options
+        if !countsRemovals, operation.type == .stream { options.remove(.countsRemovals) }
+        let operation = CollectionOperation(operation.type, operation.action, options: options)
         let (answer, edits) = operation.evaluate(on: values[keys[place]], limits: limits)
         if encodings != nil {
             encodings? += [operation.encoded, answer.encoded, edits.encoded]
@@ -66,7 +70,7 @@ struct Keyspace: CollectionKeys {
         var lines = Lines(isRESP3: isRESP3)
         undo = []
         do {
-            let context = FixedContext(now: Int64(now), seed: random.next(), isUpgraded: isUpgraded)
+            let context = FixedContext(now: Int64(now), seed: random.next())
             let parsed = try context.parse(words).command
             let request =
                 switch parsed.request {

@@ -12,16 +12,13 @@ struct AccessReplicaTests {
     )
     private let revoke = Request.access(.revoke(name: "a", id: nil))
 
-    @Test("nothing is logged or stored before the first principal")
+    @Test("refusals leave the table empty")
     func unused() throws {
-        var solo = try SoloReplica { $0.newestRules = .second }
-        solo.pass(milliseconds: 50)
-        let before = solo.replica.state.encoded()
+        var solo = try SoloReplica()
         #expect(try solo.answer(revoke) == .access(.refused(.noPrincipal)))
         #expect(try solo.answer(.access(.revoke(name: "admin", id: nil))) == .access(.refused(.badName)))
         #expect(try solo.answer(.accessTable(known: nil)) == .access(.table(AccessTable())))
         #expect(try solo.answer(.accessTable(known: 0)) == .access(.table(nil)))
-        #expect(solo.replica.state.encoded() == before && before.first == 3)
     }
 
     @Test("a retry gets the first answer, and a snapshot holds both the answer and the table")
@@ -50,36 +47,12 @@ struct AccessReplicaTests {
         #expect(try solo.answer(revoke) == .access(.changed(version: 2)))
     }
 
-    @Test("only the first command waits until every replica knows tokens")
-    func mixedVersions() throws {
-        var pair = try ReplicaPair()
-        pair.connect(version: PeerFeature.principals.version - 1)
-        let elected = pair.elect()
-        let leader = try #require(elected)
-        #expect(try pair.answer(leader, create) == .access(.refused(.olderNode)))
-        pair.connect(version: PeerFeature.principals.version)
-        #expect(try pair.answer(leader, create) == .access(.changed(version: 1)))
-        pair.connect(version: PeerFeature.principals.version - 1)
-        #expect(try pair.answer(leader, revoke) == .access(.changed(version: 2)))
-    }
-
     @Test("no request is sent to a peer that is not connected, so the router looks for another leader")
     func absentPeer() {
         let request = Request.renewConsumer(Name("c"))
-        #expect(request.replyInPlaceOfPeer(version: nil, isLeader: true) == .notLeader(hint: nil))
-        #expect(request.replyInPlaceOfPeer(version: 1, isLeader: true) == nil)
-    }
-
-    @Test("a peer is sent these requests only if it is known to read them")
-    func olderPeer() {
-        let cases: [(Request, AccessResponse)] = [
-            (create, .refused(.olderNode)), (.accessTable(known: nil), .table(AccessTable())),
-            (.accessTable(known: 4), .table(nil)),
-        ]
-        for (request, answer) in cases {
-            let peers: [(UInt16?, Bool)] = [(3, true), (2, true), (2, false), (nil, true)]
-            let replies = peers.map { peer in request.replyInPlaceOfPeer(version: peer.0, isLeader: peer.1) }
-            #expect(replies == [nil, .answer(.access(answer)), .notLeader(hint: nil), .notLeader(hint: nil)])
-        }
+        var linked = PeerVersions()
+        #expect(request.replyInPlaceOfPeer(NodeID(2), among: linked) == .notLeader(hint: nil))
+        linked[NodeID(2)] = PeerVersion.previous
+        #expect(request.replyInPlaceOfPeer(NodeID(2), among: linked) == nil)
     }
 }

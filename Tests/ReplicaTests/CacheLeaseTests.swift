@@ -56,7 +56,7 @@ struct CacheLeaseTests {
         let other = CacheMember(node: NodeID(2), incarnation: 1)
         shard.pass(milliseconds: 10)
         for _ in 0..<3 { shard.ask(.cache(.lease(other, choice))) }
-        if isConnected { shard.step(.peerConnected(other.node, version: PeerFeature.newestVersion)) }
+        if isConnected { shard.step(.peerConnected(other.node, version: PeerVersion.newest)) }
         shard.pass(milliseconds: choice.isShort && !isConnected ? 749 : 2_499)
         #expect(members.contains(other))
         shard.pass(milliseconds: 1)
@@ -106,7 +106,7 @@ struct CacheLeaseTests {
         var trio = try Trio()
         for place in 0..<3 {
             for peer in 0..<3 where peer != place {
-                trio.step(place, .peerConnected(NodeID(UInt64(peer + 1)), version: PeerFeature.newestVersion))
+                trio.step(place, .peerConnected(NodeID(UInt64(peer + 1)), version: PeerVersion.newest))
             }
         }
         trio.pass(1_000)

@@ -14,7 +14,7 @@ struct FullFollowerTests {
         trio = try Trio()
         for place in 0..<3 {
             for other in 0..<3 where other != place {
-                trio.step(place, .peerConnected(NodeID(UInt64(other + 1)), version: PeerFeature.newestVersion))
+                trio.step(place, .peerConnected(NodeID(UInt64(other + 1)), version: PeerVersion.newest))
             }
         }
         trio.pass(500)

@@ -55,9 +55,9 @@ struct HaltTests {
         #expect(replica.halted?.contains("earlier version") == true)
         #expect(replica.halted?.contains("newer") == false)
         #expect(replica.state.applied == .zero)
-        var snapshot = ShardState(shard: .system, limits: ShardLimits()).encoded()
+        var snapshot = try SoloReplica().replica.state.encoded()
         _ = try ShardState(decoding: snapshot, shard: .system, limits: ShardLimits())
-        snapshot[0] -= 1
+        snapshot[0] = 1
         let error = #expect(throws: DecodingError.self) {
             _ = try ShardState(decoding: snapshot, shard: .system, limits: ShardLimits())
         }

@@ -17,7 +17,7 @@ struct HandOverTests {
         trio = try Trio()
         leader = try trio.leader
         for (one, other) in [(0, 1), (0, 2), (1, 0), (1, 2), (2, 0), (2, 1)] {
-            trio.step(one, .peerConnected(NodeID(UInt64(other + 1)), version: PeerFeature.rules(.third).version))
+            trio.step(one, .peerConnected(NodeID(UInt64(other + 1)), version: PeerVersion.newest))
         }
         try trio.ask(.lock(.openSession(OpenSession(id: SessionID("s"), ttlMilliseconds: 2_000))))
     }
@@ -76,7 +76,7 @@ struct HandOverTests {
         var trio = try Trio()
         let old = try trio.leader
         for place in 0..<3 where place != old {
-            trio.step(place, .peerConnected(NodeID(UInt64(old + 1)), version: PeerFeature.pulses.version))
+            trio.step(place, .peerConnected(NodeID(UInt64(old + 1)), version: PeerVersion.newest))
             trio.step(place, .cache(.membership(CacheView(), own: nil, leaseEnd: .zero)))
         }
         trio.pass(200)
@@ -85,16 +85,16 @@ struct HandOverTests {
         #expect(try trio.leader != old)
     }
 
-    @Test("an older leader is told only that a follower declines", arguments: [11, 12] as [UInt16])
+    @Test("a leader of 0.14.0 is told only that a follower is full", arguments: [18, 19] as [UInt16])
     func olderLeader(version: UInt16) throws {
         var trio = try Trio()
         let leader = NodeID(UInt64(try trio.leader + 1))
         let place = (try trio.leader + 1) % 3
         let term = trio.replicas[place].raft.term
         trio.step(place, .peerConnected(leader, version: version))
-        trio.step(place, .hindered(.cutOff))
+        trio.step(place, .storageShort(.space))
         trio.step(place, .message(from: leader, .heartbeat(Heartbeat(term: term, commit: .zero, round: 1))))
-        let reply = HeartbeatReply(term: term, round: 1, reluctance: version == 11 ? .asked : .cutOff)
+        let reply = HeartbeatReply(term: term, round: 1, reluctance: version == 18 ? .full : .diskFull)
         #expect(trio.effects[place].sendNow.last?.message == .heartbeatReply(reply))
     }
 }

@@ -12,7 +12,7 @@ struct HealthWatchTests {
     {
         var watches = (0..<3).map { HealthWatch(node: NodeID($0)) }
         for (one, other) in links + links.map({ ($1, $0) }) {
-            watches[one].connected(NodeID(UInt64(other)), version: PeerFeature.healthReports.version)
+            watches[one].connected(NodeID(UInt64(other)))
         }
         for step in 0..<100 as Range<UInt64> {
             for node in watches.indices {
@@ -51,7 +51,7 @@ struct HealthWatchTests {
     @Test("a node that has recovered is a better leader than one that is slow now, and fit after a minute")
     func recovery() {
         var watch = HealthWatch(node: NodeID(0))
-        watch.connected(NodeID(1), version: PeerFeature.healthReports.version)
+        watch.connected(NodeID(1))
         watch.heard(.vacant, from: NodeID(1))
         let states = (0...70 as ClosedRange<UInt64>).map { second in
             let now = Instant.zero + .milliseconds(second * 1_000)

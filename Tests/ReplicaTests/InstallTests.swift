@@ -13,7 +13,8 @@ struct InstallTests {
     private let voters = [NodeID(1), NodeID(2), NodeID(3)]
 
     private func entries(_ count: UInt64) -> [Entry] {
-        (1...count).map { Entry(term: Term(1), index: LogIndex($0), kind: .noop, payload: []) }
+        let rules = CommandEnvelope(stamp: 0, request: .internal, command: .rules(.newest)).encoded()
+        return (1...count).map { Entry(term: Term(1), index: LogIndex($0), kind: .command, payload: rules) }
     }
 
     /// What a replica that has applied so many entries is like.

@@ -7,17 +7,18 @@ import SynclineRaftCore
 import SynclineReplica
 import Testing
 
-@Suite("Reaching levels 2 to 6")
+@Suite("Forming a cluster, and reaching the newest level")
 struct LevelTests {
     private let peer = NodeID(name: "b")
 
     /// The replica is the only voter, and the cluster has one more member.
-    private func leader(isRestored: Bool = false) throws -> SoloReplica {
-        var own = ClusterNode(name: "a")
+    private func leader(isRestored: Bool = false, peerLevel: UInt64 = ClusterMap.newestLevel) throws -> SoloReplica {
+        var (own, other) = (ClusterNode(name: "a"), ClusterNode(name: "b"))
         own.id = SoloReplica.node
-        let map = ClusterMap(nodes: [own, ClusterNode(name: "b")], placement: [[own.id]], replicas: 1)
+        other.registration.level = peerLevel
+        let map = ClusterMap(nodes: [own, other], placement: [[own.id]], replicas: 1)
         return try SoloReplica {
-            ($0.firstMap, $0.newestRules) = (map, .second)
+            $0.firstMap = map
             $0.isRestored = isRestored
         }
     }
@@ -27,21 +28,16 @@ struct LevelTests {
         return refusal
     }
 
-    @Test("it begins when every member has been upgraded for ten minutes without a break")
-    func afterDelay() throws {
+    @Test("it forms at the newest level as soon as the leader has links to all founders")
+    func forming() throws {
         var solo = try leader()
-        solo.step(.peerConnected(peer, version: 4))
-        solo.pass(milliseconds: 700_000)
-        solo.step(.peerConnected(peer, version: 5))
-        solo.pass(milliseconds: 599_000)
+        solo.step(.peerConnected(peer, version: PeerVersion.newest))
         solo.step(.peerDisconnected(peer))
-        solo.step(.peerConnected(peer, version: 5))
-        solo.pass(milliseconds: 599_000)
-        #expect(solo.replica.state.cluster.map == nil && solo.replica.state.encoded()[0] <= 4)
-        solo.pass(milliseconds: 1_000)
-        let state = solo.replica.state
-        #expect(state.cluster.map?.level == 2)
-        #expect(try ShardState(decoding: state.encoded(), shard: .system, limits: ShardLimits()).digest == state.digest)
+        solo.pass(milliseconds: 700_000)
+        #expect(solo.replica.state.cluster.map == nil)
+        solo.step(.peerConnected(peer, version: PeerVersion.newest))
+        solo.pass(milliseconds: 100)
+        #expect(solo.replica.state.cluster.map?.level == ClusterMap.newestLevel)
     }
 
     @Test("only a restored cluster begins without an absent member", arguments: [true, false])
@@ -51,40 +47,30 @@ struct LevelTests {
         #expect(solo.replica.state.cluster.map?.level == (isRestored ? ClusterMap.newestLevel : nil))
     }
 
-    @Test("a level begins with the map if all know it, and otherwise when the last node has registered anew")
-    func laterLevels() throws {
-        for (version, level) in [
-            (UInt16(18), UInt64(7)), (17, 6), (16, 5), (10, 5), (9, 4), (8, 4), (7, 3), (6, 3), (5, 2),
-        ] {
-            var solo = try leader()
-            solo.step(.peerConnected(peer, version: version))
-            _ = try solo.answer(.cluster(.finishUpgrade(without: [])))
-            for _ in 0..<5 { solo.pass(milliseconds: 100) }
-            #expect(solo.replica.state.cluster.map?.level == level)
-            var report = MemberReport()
-            report.registration.incarnation = 2
-            solo.step(.cluster(.report(from: peer, report)))
-            for _ in 0..<6 { solo.pass(milliseconds: 100) }
-            #expect(solo.replica.state.cluster.map?.level == 7)
-        }
+    @Test("an older release's level rises when the last node has registered anew", arguments: [3, 5, 6] as [UInt64])
+    func laterLevels(level: UInt64) throws {
+        var solo = try leader(isRestored: true, peerLevel: level)
+        for _ in 0..<5 { solo.pass(milliseconds: 100) }
+        #expect(solo.replica.state.cluster.map?.level == level)
+        var report = MemberReport()
+        report.registration.incarnation = 2
+        solo.step(.cluster(.report(from: peer, report)))
+        for _ in 0..<6 { solo.pass(milliseconds: 100) }
+        #expect(solo.replica.state.cluster.map?.level == 7)
     }
 
-    @Test("a grant that names a database or a channel waits for its level", arguments: [9, 10, 17] as [UInt16])
-    func databaseGrants(version: UInt16) throws {
+    @Test("a forming cluster takes grants for databases and channels")
+    func grants() throws {
         var solo = try leader()
-        solo.step(.peerConnected(peer, version: version))
-        _ = try solo.answer(.cluster(.finishUpgrade(without: [])))
-        for (number, text) in ["read cache/0:*", "read cache/1:*", "read cache/*:*", "read channel:*"].enumerated() {
-            let token = TokenRecord(digest: Array(repeating: UInt8(number), count: 32))
-            let create = Request.access(.create(name: "p\(number)", token, grants: [try Grant(text)], .init(), now: 0))
-            let passes = number == 0 || version >= (number == 3 ? 17 : 10)
-            let expected: AccessResponse = passes ? .changed(version: UInt64(number + 1)) : .refused(.olderNode)
-            #expect(try solo.answer(create) == .access(expected))
-            #expect(
-                create.replyInPlaceOfPeer(version: version, isLeader: true)
-                    == (passes ? nil : .answer(.access(expected)))
-            )
-        }
+        let grants = try ["read cache/1:*", "read channel:*"].map { try Grant($0) }
+        let create = AccessCommand.create(
+            name: "p",
+            TokenRecord(digest: Array(1...32)),
+            grants: grants,
+            .init(),
+            now: 0
+        )
+        #expect(try solo.answer(.access(create)) == .access(.changed(version: 1)))
     }
 
     @Test("an operator can finish the upgrade, but must name whom it gives up")
@@ -96,16 +82,6 @@ struct LevelTests {
         #expect(solo.replica.state.applied == applied)
         #expect(try refusal(&solo, .finishUpgrade(without: [peer])) == nil)
         #expect(solo.replica.state.cluster.map?.node(peer)?.state == .down)
-    }
-
-    @Test("a leader without the newest level is not asked to finish the upgrade")
-    func olderLeader() {
-        let reply = Request.cluster(.finishUpgrade(without: [])).replyInPlaceOfPeer(version: 16, isLeader: true)
-        guard case .answer(.cluster(.refused(let refusal, let reason))) = reply else {
-            Issue.record("The request is not refused.")
-            return
-        }
-        #expect(refusal == .upgradeFirst && reason.contains("older program"))
     }
 
     @Test("a node outside the map gets no lease, and a restored cluster has no map")

@@ -21,7 +21,7 @@ struct LinkWatchTests {
             var watch = LinkWatch()
             watch.lacksLink = broken.contains(Int(own.rawValue))
             for peer in ids where peer != own && broken != [Int(own.rawValue), Int(peer.rawValue)] {
-                watch.connected(peer, version: PeerFeature.pulses.version)
+                watch.connected(peer)
             }
             return watch
         }
@@ -70,7 +70,7 @@ struct LinkWatchTests {
         var watch = LinkWatch()
         var answer = Pulse()
         var now = Instant.zero
-        for peer in [NodeID(1), NodeID(2)] { watch.connected(peer, version: PeerFeature.pulses.version) }
+        for peer in [NodeID(1), NodeID(2)] { watch.connected(peer) }
         for _ in 0..<8 {
             let sent = exchange(&now, with: now + .milliseconds(1_500))
             answer.pong = sent.nanoseconds
@@ -87,14 +87,14 @@ struct LinkWatchTests {
         var watch = LinkWatch()
         var answer = Pulse()
         var now = Instant.zero
-        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        watch.connected(NodeID(1))
         for _ in 0..<5 {
             answer.pong = now.nanoseconds
             _ = watch.heard(answer, from: NodeID(1), traffic: Self.load(at: isLoaded ? now : .zero), now: now)
             watch.echoEnded(from: NodeID(1), asked: now, now: now + .milliseconds(1_500))
             now = now + .milliseconds(1_500)
         }
-        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        watch.connected(NodeID(1))
         _ = watch.heard(Pulse(), from: NodeID(1), now: now)
         _ = watch.tick(PulseState(), now: now)
         #expect(watch.hindrance == (isLoaded ? nil : .distant))
@@ -121,7 +121,7 @@ struct LinkWatchTests {
         var watch = LinkWatch()
         var leader = Pulse()
         leader.state.served = [.system]
-        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        watch.connected(NodeID(1))
         #expect(watch.dueEchoes(now: .zero).isEmpty)
         _ = watch.heard(leader, from: NodeID(1), now: .zero)
         var now = Instant.zero
@@ -139,7 +139,7 @@ struct LinkWatchTests {
     @Test("a leader that does not serve yet is asked for echoes too")
     func waitingLeader() {
         var watch = LinkWatch()
-        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        watch.connected(NodeID(1))
         watch.leaders = [NodeID(1)]
         #expect(watch.dueEchoes(now: .zero) == [NodeID(1)])
         for _ in 0..<3 { watch.echoEnded(from: NodeID(1), asked: .zero, now: .zero + .milliseconds(1_500)) }
@@ -151,7 +151,7 @@ struct LinkWatchTests {
         var watch = LinkWatch()
         var answer = Pulse()
         answer.pong = 0
-        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        watch.connected(NodeID(1))
         _ = watch.heard(answer, from: NodeID(1), now: .zero)
         watch.isLeading = true
         #expect(watch.dueEchoes(now: .zero) == [NodeID(1)])
@@ -168,7 +168,7 @@ struct LinkWatchTests {
         var leader = Pulse()
         leader.state.served = [.system]
         leader.slowLinks = slowLinks
-        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        watch.connected(NodeID(1))
         _ = watch.heard(leader, from: NodeID(1), now: .zero)
         let now = Instant.zero + .milliseconds(1_500)
         for _ in 0..<3 { watch.echoEnded(from: NodeID(1), asked: .zero, now: now) }
@@ -183,7 +183,7 @@ struct LinkWatchTests {
             var answer = Pulse()
             answer.pong = 0
             answer.slowLinks = count
-            watch.connected(peer, version: PeerFeature.pulses.version)
+            watch.connected(peer)
             _ = watch.heard(answer, from: peer, now: .zero)
         }
         let now = Instant.zero + .milliseconds(1_500)
@@ -198,7 +198,7 @@ struct LinkWatchTests {
         var leader = Pulse()
         leader.state.served = [.system]
         leader.slowLinks = slowLinksOfLeader
-        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        watch.connected(NodeID(1))
         _ = watch.heard(leader, from: NodeID(1), now: .zero)
         let now = Instant.zero + .milliseconds(1_500)
         for _ in 0..<3 { watch.echoEnded(from: NodeID(1), asked: .zero, now: now) }
@@ -232,15 +232,6 @@ struct LinkWatchTests {
     func redis() {
         #expect(hindrances(redis: [.unreachable, .answering, .untried]) == [.cutOffFromRedis, nil, nil])
         #expect(hindrances(redis: [.unreachable, .unreachable, .untried]) == [nil, nil, nil])
-    }
-
-    @Test("an older program is sent no pulse")
-    func older() {
-        var watch = LinkWatch()
-        watch.connected(NodeID(1), version: PeerFeature.pulses.version - 1)
-        watch.connected(NodeID(2), version: PeerFeature.pulses.version)
-        let peers = watch.tick(PulseState(), now: .zero).map(\.peer)
-        #expect(peers == [NodeID(2)])
     }
 
     @Test("a shard counts as served from its first sign until a request would have failed")

@@ -18,7 +18,7 @@ private struct Shard {
         for _ in 0..<100 { solo.pass(milliseconds: 10) }
         turn([(0, .synchronised(view: view)), (1, .synchronised(view: view))])
         try #require(solo.replica.leadership.home.phase == .active)
-        try #require(solo.replica.state.rules == solo.replica.configuration.newestRules)
+        try #require(solo.replica.state.rules == .newest)
     }
 
     var applied: UInt64 { solo.replica.state.applied.rawValue }
@@ -86,16 +86,9 @@ struct PipelinedWriteTests {
         #expect(["a", "b"].map(shard.value) == ["1", nil])
     }
 
-    @Test("below rule set 4 each SET has an entry of its own")
-    func olderRules() throws {
-        var shard = try Shard { $0.newestRules = .third }
-        let index = shard.applied + 1
-        #expect(shard.turn([(0, first)]).map(\.words) == ["1: done at \(index)", "2: done at \(index + 1)"])
-    }
-
-    @Test("from rule set 10 on, a key that is gone has not the version of its next value", arguments: RuleSet.allCases)
-    func versionOfAbsence(rules: RuleSet) throws {
-        var shard = try Shard { $0.newestRules = rules }
+    @Test("a key that is gone has not the version of its next value")
+    func versionOfAbsence() throws {
+        var shard = try Shard()
         let payload = WritePayload(earlier: [set("1")], .remove(condition: .always, wantsOld: false))
         let removal = CacheWrite(id: RequestID(origin: 2, number: 1), floor: 1, payload, .replicated, held: .nothing)
         shard.turn([(1, .write(CacheKey("a"), removal))])
@@ -104,14 +97,7 @@ struct PipelinedWriteTests {
         let absent = try #require(loaded.cache.current(CacheKey("a"))).version
         shard.turn([(0, write("a", set("2"), 1))])
         let stored = try #require(shard.solo.replica.state.cache.current(CacheKey("a"))).version
-        #expect(rules >= .tenth ? absent < stored : absent == stored)
-    }
-
-    @Test("a node that has come back as an older program is not sent the short answer")
-    func olderNode() throws {
-        var shard = try Shard()
-        shard.solo.step(.peerConnected(Shard.members[1].node, version: 8))
-        #expect(shard.turn([(1, first)]).isEmpty && shard.value("a") == "1")
+        #expect(absent < stored)
     }
 
     @Test("a repeated SET gets its first answer, also beside a new one")

@@ -68,7 +68,7 @@ struct ProposedCommandsTests {
     @Test("a leader that has lost its office applies what the next one has put in the place of its proposals")
     func deposed() throws {
         var pair = try ReplicaPair()
-        pair.connect(version: PeerFeature.rules(.newest).version)
+        pair.connect(version: PeerVersion.newest)
         let elected = pair.elect()
         let place = try #require(elected)
         for _ in 0..<20 { pair.pass(milliseconds: 50) }

@@ -51,7 +51,7 @@ struct QueueReplicaTests {
     )
     func followerInShortage(largest: MemoryPart) throws {
         var pair = try ReplicaPair()
-        pair.connect(version: PeerFeature.newestVersion)
+        pair.connect(version: PeerVersion.newest)
         let elected = pair.elect()
         let leader = try #require(elected)
         _ = try pair.ask(leader, publish([[1]]))
@@ -249,24 +249,6 @@ struct QueueReplicaTests {
         _ = solo.step(.transferAnswered(call, try solo.answer(call.request)))
         #expect(solo.replica.state.queues.messageCount == 1)
         #expect(try solo.queue(.receive(Receive(queue: "graves"))).contents.map(body) == [[7]])
-    }
-
-    @Test("below rule set 6, messages move only between queues of one tag, and its commands wait")
-    func deadLetterPlace() throws {
-        var solo = try SoloReplica { $0.newestRules = .fifth }
-        for request in [Request.queue(.provide("q")), .queueQuery(.described("q"), .readIndex)] {
-            guard case .busy = try solo.answer(request) else { throw SoloReplica.UnexpectedReply() }
-        }
-        var settings = QueueSettings()
-        settings.deadLetter = "graves"
-        guard case .refused(.invalid(let reason)) = try solo.queue(.declare("q", settings)).response else {
-            throw SoloReplica.UnexpectedReply()
-        }
-        #expect(reason.contains("{q}.dead"))
-        settings.deadLetter = "{q}.dead"
-        #expect(try solo.queue(.declare("q", settings)).response == .declared(created: true))
-        let redrive = try solo.queue(.redrive(Redrive(queue: "{q}.dead", target: "other"))).response
-        guard case .refused(.invalid) = redrive else { throw SoloReplica.UnexpectedReply() }
     }
 
     @Test(

@@ -53,7 +53,7 @@ struct ReplayTests {
         trio.cutOff = nil
         trio.step(
             try trio.leader,
-            .peerConnected(NodeID(UInt64(follower + 1)), version: PeerFeature.rules(.third).version)
+            .peerConnected(NodeID(UInt64(follower + 1)), version: PeerVersion.newest)
         )
         trio.pass(500)
         try open("new")

@@ -9,53 +9,42 @@ import Testing
 struct RulesTests {
     private static let empty = QueueCommand.publish(Publish(queue: "q", messages: [PublishMessage(body: [])]))
 
-    @Test("a leader raises them before anything else once it has met every replica in a version that knows them")
+    @Test("a leader logs those of 0.14.0 before anything else, and the newest once all replicas are upgraded")
     func raised() throws {
         var pair = try ReplicaPair()
-        pair.connect(version: PeerFeature.rules(.first).version)
         let elected = pair.elect()
         let leader = try #require(elected)
-        #expect(pair.replicas[leader].state.rules == .first)
-        guard case .refused(.emptyBody) = try pair.ask(leader, Self.empty) else { throw ReplicaPair.Unexpected() }
-        let snapshot = pair.replicas[leader].state.encoded()
-        pair.connect(version: PeerFeature.rules(.third).version - 1)
-        // In the same turn: the change stands before it in the log.
+        let raft = pair.replicas[leader].raft
+        let first = try #require(raft.entries(after: .zero, through: raft.lastIndex).first { $0.kind == .command })
+        #expect(try CommandEnvelope(decoding: first.payload).command == .rules(.previous))
         guard case .published = try pair.ask(leader, Self.empty) else { throw ReplicaPair.Unexpected() }
-        #expect(pair.replicas[leader].state.rules == .second)
-        pair.connect(version: PeerFeature.rules(.fourth).version - 1)
-        for _ in 0..<20 { pair.pass(milliseconds: 50) }
-        for replica in pair.replicas { #expect(replica.state.rules == .third) }
-        pair.connect(version: PeerFeature.rules(.fifth).version - 1)
-        for _ in 0..<20 { pair.pass(milliseconds: 50) }
-        for replica in pair.replicas { #expect(replica.state.rules == .fourth) }
-        pair.connect(version: PeerFeature.rules(.newest).version)
-        for _ in 0..<20 { pair.pass(milliseconds: 50) }
-        for replica in pair.replicas { #expect(replica.state.rules == .newest && replica.halted == nil) }
-        #expect(pair.replicas[0].state.digest == pair.replicas[1].state.digest)
-
-        let old = try ShardState(decoding: snapshot, shard: .system, limits: ShardLimits())
-        #expect(old.rules == .first && old.encoded() == snapshot)
-        let bytes = pair.replicas[leader].state.encoded()
-        let new = try ShardState(decoding: bytes, shard: .system, limits: ShardLimits())
-        #expect(new.rules == .newest && new.encoded() == bytes)
+        for (version, rules) in [(PeerVersion.previous, RuleSet.previous), (PeerVersion.newest, .newest)] {
+            pair.connect(version: version)
+            for _ in 0..<20 { pair.pass(milliseconds: 50) }
+            for replica in pair.replicas { #expect(replica.state.rules == rules && replica.halted == nil) }
+            #expect(pair.replicas[0].state.digest == pair.replicas[1].state.digest)
+            let bytes = pair.replicas[leader].state.encoded()
+            let loaded = try ShardState(decoding: bytes, shard: .system, limits: ShardLimits())
+            #expect(loaded.rules == rules && loaded.encoded() == bytes)
+        }
     }
 
     @Test("a node without a replica may be older than the rules, and is told of a repetition as of a duplicate")
     func repetitionForOlderNode() throws {
         var pair = try ReplicaPair()
-        pair.connect(version: PeerFeature.newestVersion)
+        pair.connect(version: PeerVersion.newest)
         let elected = pair.elect()
         let leader = try #require(elected)
         var publish = Publish(queue: "q", messages: [PublishMessage(body: [1])])
         publish.producer = ProducerSequence(producer: "p", sequence: 1)
-        func status(at rules: RuleSet) throws -> [PublishStatus] {
-            pair.step(leader, .peerConnected(NodeID(3), version: PeerFeature.rules(rules).version))
+        func status(at version: UInt16) throws -> [PublishStatus] {
+            pair.step(leader, .peerConnected(NodeID(3), version: version))
             guard case .queue(let answer) = try pair.answer(leader, .queue(.publish(publish)), from: NodeID(3)),
                 case .published(let all) = answer.response
             else { throw ReplicaPair.Unexpected() }
             return all.map(\.status)
         }
-        let statuses = try status(at: .tenth) + status(at: .tenth) + status(at: .eleventh)
+        let statuses = try status(at: 18) + status(at: 18) + status(at: 19)
         #expect(statuses == [.stored, .duplicate, .repeated])
     }
 }

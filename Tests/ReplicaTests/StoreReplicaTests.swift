@@ -76,19 +76,17 @@ struct StoreReplicaTests {
             writer.put(query)
             var reader = ByteReader(writer.bytes)
             #expect(try CacheQuery(decoding: &reader) == query)
-            let isSent = [9, 10].map { Request.cache(query).replyInPlaceOfPeer(version: $0, isLeader: true) == nil }
-            #expect(isSent == [number == 0, true])
         }
     }
 
-    @Test("below rule set 5 a full store refuses instead of evicting", arguments: [RuleSet.fourth, .fifth])
-    func rules(_ rules: RuleSet) throws {
+    @Test("a full store evicts by its policy")
+    func eviction() throws {
         let policies = try #require(StorePolicies("allkeys-lru"))
-        var shard = try Shard { ($0.newestRules, $0.maxCacheBytes, $0.limits.cachePolicies) = (rules, 120, policies) }
+        var shard = try Shard { ($0.maxCacheBytes, $0.limits.cachePolicies) = (120, policies) }
         for name: UInt8 in 1...3 { shard.set(name) }
         shard.solo.pass(milliseconds: 10)
         let held = (1...3).filter { shard.solo.replica.state.cache.holds(CacheKey([$0])) }
-        #expect(held == (rules == .fifth ? [2, 3] : [1, 2]))
+        #expect(held == [2, 3])
     }
 
     @Test(

@@ -40,7 +40,7 @@ private struct Logs {
         }
     }
 
-    /// Restores a backup whose shards end after so many entries. Each state passes through a snapshot.
+    /// Restores a backup whose shards end after so many entries. Each state of today passes through a snapshot.
     func restore(_ ends: [Int], repairs: Bool = true) throws -> Restored {
         var (repair, effects) = (TransactionRepair(), ShardEffects())
         var states = try commands.indices.map { number in
@@ -51,10 +51,13 @@ private struct Logs {
                 let entry = Entry(term: Term(1), index: state.applied.next, kind: .command, payload: payload)
                 _ = try state.apply(entry, into: &effects)
             }
-            let decoded = try ShardState(decoding: state.encoded(), shard: shard, limits: ShardLimits())
-            #expect(decoded.encoded() == state.encoded())
-            repair.add(decoded.cache, stamp: decoded.stamp)
-            return decoded
+            if state.rules >= .previous {
+                let bytes = state.encoded()
+                state = try ShardState(decoding: bytes, shard: shard, limits: ShardLimits())
+                #expect(state.encoded() == bytes)
+            }
+            repair.add(state.cache, stamp: state.stamp)
+            return state
         }
         let point = try #require(RestorePoint(time: 1_800_000_000))
         let plan = repair.plan(after: point.index)
@@ -179,11 +182,11 @@ struct TransactionRepairTests {
 
     @Test("a transaction from before a shard's history is not taken for one that it lacks")
     func upgraded() throws {
-        var logs = Logs(rules: .third)
-        logs.commands[0].append(.rules(.fourth))
+        var logs = Logs(rules: .secondRelease)
+        logs.commands[0].append(.rules(.release7))
         logs.transact(["a1": set("kept"), "b1": set("kept")])
         #expect(try !logs.restore(logs.ends).plan.isCertain)
-        logs.raise(to: .fourth)
+        logs.raise(to: .release7)
         logs.transact(["a2": set("old"), "b2": set("old")])
         var ends = logs.ends
         logs.transact(["a2": set("new"), "b2": set("new")])
@@ -196,9 +199,9 @@ struct TransactionRepairTests {
 
     @Test("a cluster whose transactions all ended before its upgrade is restored without a doubt")
     func upgradedAtRest() throws {
-        var logs = Logs(rules: .third)
+        var logs = Logs(rules: .secondRelease)
         logs.transact(["a1": set("kept"), "b1": set("kept")])
-        logs.raise(to: .fourth)
+        logs.raise(to: .release7)
         logs.transact(["a2": set("kept"), "b2": set("kept")])
         #expect(try logs.restore(logs.ends).plan.isCertain)
     }

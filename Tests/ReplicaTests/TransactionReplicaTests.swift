@@ -208,17 +208,16 @@ struct TransactionReplicaTests {
         #expect(solo.step(.cache(.backingStore(.stored([CacheKeyVersion(key, version)])))).words == ["cache"])
     }
 
-    @Test("snapshots keep their older form until the first commit, and a restored shard can still finish one")
+    @Test("a restored shard can still finish a commit that its snapshot has prepared")
     func snapshots() throws {
         var limits = ShardLimits()
         limits.isCacheWrittenBack = true
-        var solo = try SoloReplica.serving { ($0.limits, $0.newestRules) = (limits, .second) }
-        #expect(solo.replica.state.encoded()[0] <= 5)
+        var solo = try SoloReplica.serving { $0.limits = limits }
         let set = CacheOperation.set(value: [48], expiry: .never, condition: .always, wantsOld: false)
         solo.commit(.commit(id, [TransactionStep(key, [set])], waits: true))
         solo.commit(prepare)
         var state = try ShardState(decoding: solo.replica.state.encoded(), shard: .system, limits: limits)
-        #expect(state.encoded()[0] == 6 && state.digest == solo.replica.state.digest)
+        #expect(state.digest == solo.replica.state.digest)
         let point = try #require(RestorePoint(time: 1_800_000_000))
         state.restore(at: point)
         var (cache, effects) = (state.cache, CacheEffects())

@@ -131,7 +131,6 @@ struct SearchPlan: CustomTestStringConvertible {
         Self("commits-lag", reaches: [.commitCrowded, .commitDecided]),
         Self("commits-redis", seeds: 8, reaches: [.redisFetched, .commitWithoutRedis, .commitDecided]),
         Self("commits-moving", seeds: 6, reaches: [.jointCommitted, .copyDeleted, .commitDecided]),
-        Self("commits-upgrade", reaches: [.commitNeedsUpgrade, .commitDecided]),
         Self(
             "tokens",
             seeds: 8,
@@ -148,12 +147,8 @@ struct SearchPlan: CustomTestStringConvertible {
         ),
         Self("growth", hitsPerSeed: [.nodeJoined: 6, .nodeEnded: 6]),
         Self("hundred", seeds: 1, reaches: [.nodeJoined, .nodeRemoved, .copyBegun]),
-        Self(
-            "rolling-upgrade",
-            seeds: 12,
-            reaches: [.upgradeTakenBack, .oldNodeGivenUp],
-            hitsPerSeed: [.levelRaised: 1]
-        ),
+        Self("rolling-upgrade", seeds: 12, reaches: [.upgradeTakenBack]),
+        Self("late-founder", seeds: 14, reaches: [.commitDecided, .principalChanged], hitsPerSeed: [.levelRaised: 1]),
         Self("zones", seeds: 12, reaches: [.shardSpread, .zoneLostSafely]),
         Self(
             "founding",

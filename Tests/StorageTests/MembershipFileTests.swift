@@ -30,8 +30,6 @@ import Testing
         )
     }
 
-    private func identityFormat() throws -> UInt8 { try directory.bytes(of: directory.data + "/identity")[8] }
-
     private func failingRename(to name: String) -> FileSystemCalls {
         var calls = FileSystemCalls.tested
         calls.rename = { from, to in
@@ -42,14 +40,13 @@ import Testing
         return calls
     }
 
-    @Test("the first map raises the identity's format, and an older map never replaces a newer one") func raise() throws
-    {
+    @Test("the first map ends a cluster's newness, and an older map never replaces a newer one") func raise() throws {
         do {
             let opened = try directory.open()
-            #expect(try identityFormat() == 1 && opened.isNewCluster && opened.storedMap == nil)
+            #expect(opened.isNewCluster && opened.storedMap == nil)
             try opened.store(map(version: 5))
             try opened.store(map(version: 4))
-            #expect(try identityFormat() == 3 && !opened.isNewCluster)
+            #expect(!opened.isNewCluster)
         }
         let again = try directory.open(shardCount: 9, configuration: ClusterConfiguration(names: ["x"], copies: 1))
         #expect(again.storedMap == map(version: 5) && again.identity.shardCount == 4 && again.identity.restoreID == nil)
@@ -58,12 +55,9 @@ import Testing
     @Test("a program cannot open a directory of a later feature level") func laterLevel() throws {
         do {
             let opened = try directory.open()
-            for (level, format) in [(3, 1), (6, 2), (7, 3), (ClusterMap.newestLevel + 1, UInt8(3))] {
-                var later = map(version: level)
-                later.level = level
-                try opened.store(later)
-                #expect(try directory.bytes(of: directory.data + "/map")[8] == format)
-            }
+            var later = map(version: 1)
+            later.level = ClusterMap.newestLevel + 1
+            try opened.store(later)
         }
         let error = #expect(throws: StorageError.self) { try directory.open() }
         #expect("\(try #require(error))".contains("feature level"))
@@ -76,7 +70,8 @@ import Testing
             try opened.store(map())
             try FileSystem(.tested).replaceFile(directory.data + "/identity", with: old)
         }
-        #expect(try directory.open().storedMap == map() && identityFormat() == 3)
+        let opened = try directory.open()
+        #expect(opened.storedMap == map() && opened.identity.member != nil)
     }
 
     @Test("a join that crashed before its identity keeps its ticket, and leaves no map to a cluster of its own")

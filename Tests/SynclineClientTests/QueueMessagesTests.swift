@@ -270,16 +270,6 @@ struct QueueMessagesTests {
         await server.stop()
     }
 
-    @Test func aNodeThatKnowsNoReceiveIDIsAskedWithout() async throws {
-        let queue = CannedQueue(messages: 2)
-        let (server, client) = try await queue.start()
-        queue.next("QUEUE.RECEIVE", .error("ERR syntax error"))
-        for _ in 0..<2 { #expect(try await client.queue("q").receive().count == 1) }
-        #expect(server.received("QUEUE.RECEIVE").map { $0.contains("ID") } == [true, false, false])
-        await client.close()
-        await server.stop()
-    }
-
     @Test func aReceiveCanAskForSeveralMessagesOfAKey() async throws {
         let (server, client) = try await CannedQueue(messages: 1).start()
         _ = try await client.queue("q").receive(count: 5, perKey: 3)

@@ -40,6 +40,37 @@ struct TidyTests {
         report(try matches(ways, in: files), "ways around the check of permissions")
     }
 
+    @Test("only the handshake, decoders, `apply` and the one gate ask for a version")
+    func versions() throws {
+        let shipped = tree.swift.filter {
+            $0.isSource && !$0.path.hasPrefix("Sources/Proof/") && !$0.path.contains("/Legacy/")
+        }
+        func check(_ pattern: String, onlyIn names: [String], _ rule: Comment) throws {
+            let others = shipped.filter { file in !names.contains { file.path.contains("/\($0)") } }
+            report(try matches(pattern, in: others), rule)
+        }
+        try check(#"\.(release\d+|secondRelease)\b"#, onlyIn: ["RuleSet.swift"], "differences without a name in Legacy")
+        try check(
+            #"\bPeerVersion\."#,
+            onlyIn: ["PeerVersion.swift", "Wire/Handshake"],
+            "peer versions beside the gate"
+        )
+        try check(
+            #"[rR]ules\s*[<>=!]=?\s*\.(previous|newest)"#,
+            onlyIn: ["Replica+Leader", "Replica+Requests", "Replica+Apply", "ShardState", "QueueState.swift"],
+            "rule sets beside the leader's gate"
+        )
+        // Beside those that report a level or refuse a newer one, short leases and the first layout wait for it.
+        try check(
+            #"\bClusterMap\.\w+Level\b"#,
+            onlyIn: [
+                "PlacementCore/", "Wire/", "Doctor/", "UpgradeState", "MemberViews", "NodeAdministrator.swift",
+                "ProgramFormats", "DataDirectory+Map", "Restore.swift", "LoopCache.swift", "EngineConfiguration.swift",
+            ],
+            "features that wait for a level"
+        )
+    }
+
     // MARK: Determinism
 
     @Test("cores are deterministic: no hash tables that can be walked, no clock, no random numbers, no tasks")

@@ -43,7 +43,7 @@ struct HostileTests {
         "a hello that does not fit is refused with the reason",
         arguments: [
             (hello("b", cluster: [UInt8](repeating: 8, count: 16)), HandshakeRefusal.wrongCluster(own: clusterID)),
-            (hello("b", version: 2), .wrongVersion(min: 1, max: 1)),
+            (hello("b", version: 2), .wrongVersion(min: HandshakePolicy.maxVersion, max: HandshakePolicy.maxVersion)),
             (hello("c"), .unknownNode(name: "c")),
             (hello("a"), .sameNode(name: "a")),
             (hello("b", shards: 8), .shardCountDiffers(16)),
@@ -110,7 +110,7 @@ struct HostileTests {
         for (count, bytes) in [corrupt, unknown, oversized, hello.bytes].enumerated() {
             let peer = try await RawPeer(port: node.port)
             try await peer.send(TransportTests.hello("b"))
-            guard case .accepted(1, let answer) = try await peer.awaitReply() else {
+            guard case .accepted(HandshakePolicy.maxVersion, let answer) = try await peer.awaitReply() else {
                 Issue.record("not accepted")
                 return
             }
@@ -197,9 +197,9 @@ struct HostileTests {
         let other = [UInt8](repeating: 8, count: 16)
         let pair = try await Pair(b: hello("b", cluster: other), isConnecting: false)
         try await eventually("both sides told") {
-            pair.a.recorder.rejections.contains(.refused(.wrongCluster(own: clusterID)))
-                && pair.a.recorder.rejections.contains(.refusedByPeer(.wrongCluster(own: other)))
-                && pair.b.recorder.rejections.contains(.refusedByPeer(.wrongCluster(own: clusterID)))
+            pair.a.recorder.rejections.contains(.refused(.rival(cluster: clusterID, born: 0)))
+                && pair.a.recorder.rejections.contains(.refusedByPeer(.rival(cluster: other, born: 0)))
+                && pair.b.recorder.rejections.contains(.refusedByPeer(.rival(cluster: clusterID, born: 0)))
         }
         #expect(pair.a.recorder.connections.isEmpty && pair.b.recorder.connections.isEmpty)
         try await pair.shutdown()
@@ -209,9 +209,7 @@ struct HostileTests {
     func wrongAddress() async throws {
         let c = try await TestNode(hello("c"), peers: [address("a", 1)])
         let a = try await TestNode(hello("a"), peers: [address("b", c.port), address("c", 1)])
-        try await eventually("the mistake is told") {
-            a.recorder.rejections.contains(.refused(.unknownNode(name: "c")))
-        }
+        try await eventually("it has tried again") { a.metrics.connectAttempts.value >= 6 }
         #expect(try await a.isConnected(NodeID(name: "b")) == false)
         try await a.shutdown()
         try await c.shutdown()

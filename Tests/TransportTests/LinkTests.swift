@@ -19,7 +19,7 @@ struct LinkTests {
         let pair = try await Pair()
         #expect(
             pair.a.recorder.connections
-                == [PeerInfo(name: "b", incarnation: 1, clientAddress: "b:7700", httpAddress: "b:7701", version: 1)]
+                == [PeerInfo(hello("b"))]
         )
         let batch = (1...500).map { digest($0) }
         #expect(try await pair.a.send(batch, to: pair.b.id))
@@ -206,16 +206,6 @@ struct LinkTests {
         try await eventually("the others arrive") { pair.b.recorder.messages == [digest(1), digest(2)] }
         #expect(pair.a.metrics.dropped["too_large"].value == 1)
         #expect(pair.a.recorder.disconnections.isEmpty)
-        try await pair.shutdown()
-    }
-
-    @Test("a node without a cluster learns it from a refusal")
-    func joining() async throws {
-        let none = [UInt8](repeating: 0, count: 16)
-        let pair = try await Pair(b: hello("b", cluster: none), isConnecting: false)
-        try await eventually("b learns the cluster") {
-            pair.b.recorder.rejections.contains(.refusedByPeer(.wrongCluster(own: clusterID)))
-        }
         try await pair.shutdown()
     }
 

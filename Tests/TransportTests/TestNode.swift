@@ -21,7 +21,7 @@ func hello(
     incarnation: UInt64 = 1,
     nonce: UInt64 = 1,
     configuration: UInt64 = 5,
-    version: UInt16 = 1,
+    version: UInt16 = HandshakePolicy.maxVersion,
     shards: UInt32 = 16
 ) -> Hello {
     Hello(

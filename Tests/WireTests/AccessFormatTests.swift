@@ -42,15 +42,6 @@ struct AccessFormatTests {
             pin(commands.map(ShardCommand.access), ShardCommand.encode, ShardCommand.init(decoding:)),
             pin(answers.map(ShardAnswer.access), ShardAnswer.encode, ShardAnswer.init(decoding:)),
         ]
-        #expect(pins == ["f6523b2 6c43e19d", "231b02af a071520e", "986c5814 333537d1", "231b02af 1167e65d"])
-    }
-
-    @Test("a later rule set does not take the peer version that brought tokens or questions")
-    func version() {
-        #expect(
-            ![PeerFeature.principals.version, PeerFeature.questions.version].contains(
-                PeerFeature.rules(.newest).version
-            )
-        )
+        #expect(pins == ["f6523b2 6c43e19d", "231b02af a071520e", "986c5814 f516971a", "231b02af 1167e65d"])
     }
 }

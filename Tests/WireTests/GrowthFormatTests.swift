@@ -78,14 +78,23 @@ struct GrowthFormatTests {
         return nil
     }
 
+    @Test(
+        "of older programs only 0.14.0 is let in, and only if the upgrade to it was finished",
+        arguments: [
+            (7, 18, 18, true), (7, 17, 18, true), (6, 18, 18, true), (6, 17, 18, false), (6, 17, 17, false),
+            (7, 1, 17, false),
+        ] as [(UInt64, UInt16, UInt16, Bool)]
+    )
+    func versions(level: UInt64, least: UInt16, most: UInt16, isLetIn: Bool) {
+        var map = map
+        map.level = level
+        let found = refusal(by: map) { ($0.minVersion, $0.maxVersion) = (least, most) }
+        #expect(found.map { "\($0)".contains("stop all nodes") } == (isLetIn ? nil : true))
+    }
+
     @Test("the map says who is let in")
     func handshakes() throws {
         #expect(refusal(by: map) { _ in } == nil)
-        #expect(refusal(by: map) { $0.maxVersion = 4 } == .wrongVersion(min: 5, max: HandshakePolicy.maxVersion))
-        var raised = map
-        raised.level = ClusterMap.transactionLevel
-        #expect(refusal(by: map) { $0.maxVersion = 5 } == nil)
-        #expect(refusal(by: raised) { $0.maxVersion = 5 } == .wrongVersion(min: 6, max: HandshakePolicy.maxVersion))
         #expect(refusal(by: map) { $0.target = NodeID(9) } == .otherNode(name: "node-1"))
         #expect(refusal(by: map) { $0.nodeName = "node-7" } == .unknownNode(name: "node-7"))
         #expect(refusal(by: map) { $0.node = NodeID(9) } == .unknownNode(name: "node-0"))

@@ -58,7 +58,7 @@ import Testing
         }
         expect(.wrongCluster(own: Array(1...16))) { $0.clusterID[15] ^= 1 }
         let newest = HandshakePolicy.maxVersion
-        expect(.wrongVersion(min: 1, max: newest)) { hello in
+        expect(.wrongVersion(min: HandshakePolicy.minVersion, max: newest)) { hello in
             hello.minVersion = newest + 1
             hello.maxVersion = newest + 2
         }

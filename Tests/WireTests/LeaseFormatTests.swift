@@ -17,6 +17,5 @@ struct LeaseFormatTests {
         writer.put(requests, answers, command)
         var reader = ByteReader(writer.bytes)
         #expect(try reader.read() == requests && reader.read() == answers && reader.read() == command)
-        #expect(requests.map { $0.replyInPlaceOfPeer(version: 17, isLeader: true) == nil } == [true, false])
     }
 }

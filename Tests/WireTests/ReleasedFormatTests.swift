@@ -36,7 +36,8 @@ struct ReleasedFormatTests {
         .cache(.page([key], next: 2)), .cache(.done),
     ]
     private let commands: [ShardCommand] = [
-        .lock(.cancel(Samples.id)), .queue(.purge("q")), .rules(.second), .date(9), .cache(.backingStoreChanged(mark)),
+        .lock(.cancel(Samples.id)), .queue(.purge("q")), .rules(.secondRelease), .date(9),
+        .cache(.backingStoreChanged(mark)),
         .cache(.backingStoreFenced(mark)), .cache(.backingStoreCleared(version)), .cache(.released([])),
     ]
     private let answers: [ShardAnswer] = [
@@ -50,7 +51,7 @@ struct ReleasedFormatTests {
         #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "9d5b096 e633cf94")
         #expect(formatPin(requests, Request.encode, Request.init(decoding:)) == "efa52817 9592c959")
         #expect(formatPin(responses, Response.encode, Response.init(decoding:)) == "7ee5b0eb d856b7dd")
-        #expect(formatPin(commands, ShardCommand.encode, ShardCommand.init(decoding:)) == "a58a1ca0 82253a2a")
+        #expect(formatPin(commands, ShardCommand.encode, ShardCommand.init(decoding:)) == "a58a1ca0 7aa485e8")
         #expect(formatPin(answers, ShardAnswer.encode, ShardAnswer.init(decoding:)) == "45b6b1de d73b03c6")
     }
 }

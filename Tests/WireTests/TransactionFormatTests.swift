@@ -63,7 +63,6 @@ struct TransactionFormatTests {
             formatPin(requests, TransactionRequest.encode, TransactionRequest.init(decoding:)) == "9243a528 e7c3e768"
         )
         #expect(formatPin([entry], CacheCommand.encode, CacheCommand.init(decoding:)) == "522a10ee 1d867bfd")
-        #expect(requests.allSatisfy { Request.commit($0).replyInPlaceOfPeer(version: 17, isLeader: true) != nil })
         step.defersExpiry = true
         step.credit = 1 << 30
         #expect(try reread(step) == step)
@@ -73,8 +72,8 @@ struct TransactionFormatTests {
     func formats() throws {
         let responses: [CacheResponse] = [.commit(.crowded), .finished(id)]
         #expect(try reread(messages) == messages && reread(commands) == commands && reread(responses) == responses)
-        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "37df3fe9 ee604624")
-        #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "2f0fd8bd db856a27")
+        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "37df3fe9 ed1ecc5d")
+        #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "2f0fd8bd 5da34455")
         #expect(formatPin(responses, CacheResponse.encode, CacheResponse.init(decoding:)) == "96479003 492e5c8e")
 
         var (state, effects) = (CacheState(isWrittenBack: false), CacheEffects())
@@ -116,6 +115,5 @@ struct TransactionFormatTests {
             } + answers.map { .reply(ShardID(2), Samples.id, .answer(.cache($0))) }
         #expect(try reread(all) == all)
         #expect(formatPin(all, PeerMessage.encode, PeerMessage.init(decoding:)) == "be2e8c0f 26b55677")
-        #expect(requests.allSatisfy { $0.replyInPlaceOfPeer(version: 15, isLeader: true) != nil })
     }
 }

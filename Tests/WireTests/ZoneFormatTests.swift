@@ -34,20 +34,10 @@ struct ZoneFormatTests {
         #expect(formatPin(commands, ClusterCommand.encode, ClusterCommand.init(decoding:)) == "79636cc4 d0d29884")
     }
 
-    @Test("a map with zones needs level 4, which turns older programs away")
+    @Test("a map with zones needs level 4")
     func level() throws {
-        var (policy, hello, lower) = (HandshakePolicy(own: Samples.hello, knownNodes: []), Samples.hello, map)
-        policy.follow(map)
-        (hello.maxVersion, lower.level) = (PeerFeature.transactions.version, ClusterMap.transactionLevel)
-        #expect(throws: HandshakeRefusal.wrongVersion(min: 8, max: HandshakePolicy.maxVersion)) {
-            try policy.check(hello)
-        }
+        var lower = map
+        lower.level = ClusterMap.zoneLevel - 1
         #expect(throws: DecodingError.self) { try reread(lower) }
-    }
-
-    @Test("a question without a level comes from an older program")
-    func question() throws {
-        var reader = ByteReader([1, 9])
-        #expect(try DiscoveryRequest(decoding: &reader) == .who(mapVersion: 9, level: ClusterMap.transactionLevel))
     }
 }

@@ -2,13 +2,14 @@
 """Loads on consumer groups, lists and bitmaps, and what they cost the servers in processor time and log entries."""
 
 import random
-from collections.abc import Callable
+import time
+from collections.abc import Callable, Iterable
 from typing import Any
 
-from harness import Client, Refusal, same
+from harness import Client, Node, Refusal, same
+from support.certificates import metric
 
 from .cache_figures import Server, clients_of
-from .layout_figures import entries
 from .members import Command, additions, member
 
 # One measurement has so many operations, which each number of clients divides.
@@ -42,6 +43,12 @@ def microseconds(server: Server, work: Work, count: int) -> float:
             step(workers, producers)
         used += server.processor_seconds() - before
     return 1e6 * used / OPERATIONS
+
+
+def entries(cluster: Iterable[Node]) -> float:
+    # A node publishes its counts four times a second.
+    time.sleep(0.3)
+    return float(sum(metric(node, "raft_proposals_total") for node in cluster))
 
 
 def log_entries(server: Server, command: Command, answer: object) -> float:

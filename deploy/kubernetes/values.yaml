@@ -34,7 +34,7 @@ auth:
 
 # The key from which the credentials of SQS clients are derived. It counts only with `auth.enabled`.
 sqs:
-  # Whether the nodes get a key. An image older than 0.7.0 needs `false`, unless its tag is its version.
+  # Whether the nodes get a key.
   enabled: true
   # The Secret with the key as `keys`. Without it, the chart makes one if it also makes the admin token.
   existingSecret: ""

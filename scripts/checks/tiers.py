@@ -183,7 +183,7 @@ def first_seed() -> str:
 
 def set_up_real_processes(run: Run) -> None:
     run.command("set-up of the slow tier", "scripts/setup.sh", "test")
-    if not os.environ.get("SYNCLINE_OLD_BINARY") and not os.environ.get("SYNCLINE_PREVIOUS_BINARY"):
+    if not os.environ.get("SYNCLINE_OLD_BINARY"):
         # Where the releases are kept, CI builds one that is missing. Elsewhere, building all would take an hour.
         may_build = os.environ.get("CI") and Path(os.environ.get("RELEASES") or os.devnull).is_dir()
         run.command("last release", "scripts/old-program.sh", *([] if may_build else ["--no-build"]))

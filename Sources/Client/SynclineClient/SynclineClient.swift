@@ -95,8 +95,6 @@ public final class SynclineClient: Sendable {
     /// The connections for the commands that wait at the server.
     let waiting: ConnectionPool
     let waitingRoom: WaitingRoom
-    /// When a node has last refused the id of a receive, as those before version 0.14.0 do.
-    let receiveIDRefusal = Mutex<ContinuousClock.Instant?>(nil)
     let identity = PublishIdentity()
     let selector: EndpointSelector
     /// The calls of `run()` that wait, or nil once the client is closed.

@@ -41,6 +41,6 @@ package enum AccessRefusal: UInt8, Error {
     case tokenTaken = 6
     case tooManyTokens = 7
     case tableFull = 8
-    /// A node that holds the system shard has not been met in a version that knows tokens.
+    /// Only 0.14.0 says this, while a node of the system shard has not been met since the leader's start.
     case olderNode = 9
 }

@@ -14,7 +14,7 @@ package struct AccessState: Sendable, Equatable {
 
     package init() {}
 
-    /// Until there has been a principal, the shard stores nothing that a node without tokens cannot read.
+    /// Whether there has never been a principal.
     package var isUnused: Bool { table.version == 0 }
 
     package var digest: UInt64 { StableHash.combine(table.version, hashes) }

@@ -80,19 +80,3 @@ package struct Grant: Sendable, Equatable, CustomStringConvertible {
             + String(decoding: name, as: UTF8.self) + (isPrefix ? "*" : "")
     }
 }
-
-extension AccessCommand {
-    /// Whether it has a grant that nodes below feature level 5 cannot read.
-    package var needsDatabases: Bool { hasGrant { $0.service != nil && $0.database != 0 } }
-
-    /// The same for feature level 6.
-    package var needsChannels: Bool { hasGrant { $0.service == .channel } }
-
-    private func hasGrant(where isMeant: (Grant) -> Bool) -> Bool {
-        switch self {
-        case .create(_, _, let grants, _, _), .update(_, let grants, _):
-            grants?.contains(where: isMeant) == true
-        case .revoke: false
-        }
-    }
-}

@@ -55,8 +55,6 @@ package struct RESPServerConfiguration: Sendable {
     package var replicaAddress: HostPort?
     /// Whether a client that has not logged in may use the node as a Sentinel.
     package var isSentinelOpen = false
-    /// Whether the cluster has reached feature level 7.
-    package var isUpgraded: @Sendable () -> Bool = { true }
     /// Whether the cluster encrypts a prefix that this node's settings lack.
     package var lacksEncryptedPrefix: @Sendable () -> Bool = { false }
     /// The id of the first connection. Each further one gets the next.

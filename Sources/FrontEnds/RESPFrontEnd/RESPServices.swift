@@ -68,8 +68,6 @@ package final class RESPServices: CommandContext {
         }
     }
 
-    package var isUpgraded: Bool { configuration.isUpgraded() }
-
     package func makeSeed() -> UInt64 { .random(in: 0 ... .max) }
 
     package func info(sections: [String], for login: Login) -> String {

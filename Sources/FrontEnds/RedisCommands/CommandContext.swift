@@ -9,8 +9,6 @@ package protocol CommandContext: AnyObject, Sendable {
     var table: CommandTable { get }
     var encoder: CacheEncoder { get }
     var logger: Logger { get }
-    /// Whether the cluster has reached feature level 7.
-    var isUpgraded: Bool { get }
     /// Returns a random number, from which every replica will draw the same members.
     func makeSeed() -> UInt64
     /// Returns as much of `INFO` as needs no wait.

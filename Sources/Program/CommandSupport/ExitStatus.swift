@@ -105,7 +105,7 @@ package enum Failure {
         case .unauthenticated, .wrongToken: "give a valid token with --auth-token-file FILE or SYNCLINE_AUTH_TOKEN"
         case .forbidden: "use another token, or have the grant added with: syncline token update"
         case .notServed: "add a node that serves it to --endpoint or SYNCLINE_ENDPOINTS"
-        case .noDatabase: "upgrade all nodes and then the cluster (syncline cluster upgrade), or use database 0"
+        case .noDatabase: "use a database from 0 to 15"
         case .keyMissing: "give every node the same cache-keys and cache-sealed"
         case .badSeal: "set the value again or delete it, and check that all nodes have the same cache-sealed"
         case .unavailable, .timeout, .loading: "a majority of the nodes must be up; check with: syncline cluster status"

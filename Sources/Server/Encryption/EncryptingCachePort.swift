@@ -274,10 +274,7 @@ package final class EncryptingCachePort: CachePort {
 
     package var statistics: CacheStatistics { inner.statistics }
 
-    package var hasDatabases: Bool { inner.hasDatabases }
     package var lackOfCollections: CacheFailure? { inner.lackOfCollections }
-
-    package func lackOfUpgrade(for feature: String) -> CacheFailure? { inner.lackOfUpgrade(for: feature) }
     package var confirmingReplicas: Int { inner.confirmingReplicas }
     package func randomCursor() -> UInt64 { inner.randomCursor() }
     package func hitTime() -> Instant { inner.hitTime() }

@@ -74,7 +74,7 @@ package protocol CachePort: AnyObject {
     /// Keeps the hold for so much longer, as long as further renewals follow within a second or two.
     func renew(_ hold: TransactionHold, for time: Interval)
 
-    /// The most keys that `commit` takes at the cluster's feature level.
+    /// The most keys that `commit` takes.
     var maxTransactionKeys: Int { get }
 
     /// Reads the keys without waiting for any transaction. A value may be old or not yet committed, so it counts only
@@ -86,9 +86,6 @@ package protocol CachePort: AnyObject {
 
     /// Why the cluster can have no collections, if it cannot.
     var lackOfCollections: CacheFailure? { get }
-
-    /// Returns why the feature cannot be used if the cluster has not reached feature level 7.
-    func lackOfUpgrade(for feature: String) -> CacheFailure?
 
     /// Whether a replica usually has the key's latest value.
     func suitsPeek(_ key: CacheKey) -> Bool
@@ -128,9 +125,6 @@ package protocol CachePort: AnyObject {
 
     /// DBSIZE: keys in the cluster.
     func count(in database: CacheDatabase, completion: @escaping (Result<KeyFigures, CacheFailure>) -> Void)
-
-    /// Whether the cluster can have keys outside database 0.
-    var hasDatabases: Bool { get }
 
     /// The fewest nodes beside its leader that have any logged write when it is answered.
     var confirmingReplicas: Int { get }
@@ -410,16 +404,5 @@ package struct CachePage: Sendable, Equatable {
     package init(keys: [CacheKey], next: UInt64) {
         self.keys = keys
         self.next = next
-    }
-}
-
-extension CacheFailure {
-    package static let noDatabases = needsUpgrade(for: "databases other than 0")
-
-    package static func needsUpgrade(for things: String) -> CacheFailure {
-        unavailable(
-            reason: "\(things) need all nodes at this version (syncline cluster upgrade), and in a new "
-                + "cluster all founders must have started once"
-        )
     }
 }

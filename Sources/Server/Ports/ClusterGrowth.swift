@@ -68,7 +68,7 @@ extension ClusterGrowth {
             )
         }
         slots = SlotView.all(in: map)
-        guard map.canGrow else { return }
+        guard map.isFormed else { return }
         for warning in map.shardIDs.flatMap({ leads[$0]?.warnings ?? [] }) where !warnings.contains(warning) {
             warnings.append(warning)
         }

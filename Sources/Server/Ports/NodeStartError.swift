@@ -16,8 +16,8 @@ package struct NodeStartError: Error, CustomStringConvertible {
     )
 
     package static let needsPeers = NodeStartError(
-        description: "this data directory is at level 1, where only peers says who the members are. Start it with its "
-            + "peers until the upgrade is finished; see syncline cluster upgrade."
+        description: "this node's cluster is still forming, so only peers says who the members are. Start it with its "
+            + "peers until all of them have run at the same time."
     )
 
     package static func notAdmitted(_ reason: String) -> NodeStartError {

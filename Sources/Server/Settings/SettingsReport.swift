@@ -39,7 +39,7 @@ package enum SettingsReport {
         | Settings | What a node with an empty data directory does |
         |---|---|
         | Neither `peers` nor `seeds` | It starts a cluster of its own, which others can join. |
-        | `peers` | It starts the cluster of those nodes once all have answered, or joins it from feature level 2 on. |
+        | `peers` | It starts the cluster of those nodes once all have answered, or joins it once it has formed. |
         | `seeds` | It waits until a member answers at one of their addresses, and joins that cluster. |
         | `seeds` and `bootstrap-expect` | It joins likewise, or bootstraps one if every address answers as empty. |
 

@@ -129,8 +129,8 @@ extension StorageError: CustomStringConvertible {
 }
 
 private let rebuild =
-    "move the directory aside so that the node joins anew (with --accept-data-loss while an upgrade is unfinished or "
-    + "a majority is lost; see docs/OPERATING.md)"
+    "move the directory aside so that the node joins anew (with --accept-data-loss if the cluster has never had all "
+    + "its founders or has lost its majority; see docs/OPERATING.md)"
 
 extension StorageError {
     var isForLackOfSpace: Bool { if case .io(let failure) = self { failure.shortage == .space } else { false } }

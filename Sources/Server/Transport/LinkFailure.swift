@@ -88,7 +88,8 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
     private static func ownSide(_ refusal: HandshakeRefusal) -> String {
         switch refusal {
         case .wrongCluster, .restored, .rival: "the peer belongs to another cluster"
-        case .wrongVersion(let min, let max): "there is no common protocol version; this node speaks \(min) to \(max)"
+        case .wrongVersion(let min, let max):
+            "the peer does not speak protocol version \(min) to \(max). \(HandshakeRefusal.upgradeAdvice)"
         case .unknownNode(let name): "node \(name) is not the peer expected here"
         case .sameNode(let name): "the peer is called \(name), as this node is"
         case .shardCountDiffers(let count): "the peer's number of shards is not \(count)"

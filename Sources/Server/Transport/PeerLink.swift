@@ -202,14 +202,6 @@ final class PeerLink {
         return channels.map(\.closeFuture)
     }
 
-    /// Closes the link if the peer runs a program that is older than this node accepts.
-    func require(version: UInt16) {
-        guard let hello = dialled?.peer, hello.maxVersion < version else { return }
-        let reason = LinkFailure.refused(.wrongVersion(min: version, max: HandshakePolicy.maxVersion))
-        dialled?.close(reason)
-        accepted?.close(reason)
-    }
-
     func tick(_ now: Instant, isLate: Bool) {
         dialled?.tick(now, isLate: isLate)
         accepted?.tick(now, isLate: isLate)

@@ -93,10 +93,7 @@ package final class PeerTransport {
     }
 
     /// From level 2 on, the map says who is let in.
-    package func follow(_ map: ClusterMap) {
-        policy.follow(map)
-        for link in links { link.require(version: policy.own.minVersion) }
-    }
+    package func follow(_ map: ClusterMap) { policy.follow(map) }
 
     func hello(to peer: NodeID) -> [UInt8] {
         var (hello, writer) = (policy.own, ByteWriter())
@@ -284,7 +281,7 @@ extension PeerTransport {
             link.take(connection, hello, version: version)
         } catch {
             if policy.remember(hello, refusedAs: error) { onLearned(policy.memory) }
-            connection.refuse(hello, error.known(to: hello.maxVersion))
+            connection.refuse(hello, error)
         }
     }
 

@@ -52,7 +52,7 @@ package struct MemberInfo: FieldList, Sendable, Equatable {
         let fits =
             names.count <= PlacementLimits.members && names.allSatisfy { $0.utf8.count <= Handshake.maxNameBytes }
             && quotas.count <= BootstrapTerms.maxQuotas
-        try coder.require(fits && clusterID.count == Handshake.clusterIDBytes && map?.canGrow != false, "member")
+        try coder.require(fits && clusterID.count == Handshake.clusterIDBytes && map?.isFormed != false, "member")
     }
 }
 
@@ -125,11 +125,7 @@ extension DiscoveryRequest: ByteCodable {
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         switch try reader.u8() {
-        case 1:
-            self = try .who(
-                mapVersion: reader.read(),
-                level: reader.isAtEnd ? ClusterMap.transactionLevel : reader.read()
-            )
+        case 1: self = try .who(mapVersion: reader.read(), level: reader.read())
         case 2: self = try .found(reader.read())
         case 3:
             self = try .join(

@@ -21,15 +21,14 @@ package struct Hello: Equatable, Sendable {
     package var clientAddress: String
     package var httpAddress: String
     package var shardCount: UInt32
-    /// The bits of the services that the node's ports take. Older nodes send none, and they take all.
+    /// The bits of the services that the node's ports take.
     package var served: UInt8
-    /// Peers reach the node at this `host:port`. Older nodes send none.
+    /// Peers reach the node at this `host:port`.
     package var peerAddress: String = ""
     /// The node's version of the cluster map, which is zero at level 1.
     package var mapVersion: UInt64 = 0
     /// The dialling side means this node. The address of one that is gone may be another's.
     package var target: NodeID?
-    /// Older nodes send none.
     package var lineage: Lineage = Lineage()
 
     package init(
@@ -142,8 +141,7 @@ extension Hello {
         writer.text(httpAddress)
         writer.u32(shardCount)
         writer.u8(served)
-        writer.put(peerAddress, mapVersion, target)
-        if maxVersion >= PeerFeature.lineage.version { writer.put(lineage) }
+        writer.put(peerAddress, mapVersion, target, lineage)
     }
 
     fileprivate init(decoding reader: inout ByteReader) throws(DecodingError) {
@@ -161,13 +159,14 @@ extension Hello {
         clientAddress = try reader.text(limit: Handshake.maxNameBytes, "client address")
         httpAddress = try reader.text(limit: Handshake.maxNameBytes, "http address")
         shardCount = try reader.u32()
-        served = (try? reader.u8()) ?? .max
-        if maxVersion >= PeerFeature.growth.version {
-            peerAddress = try reader.text(limit: Registration.maxAddressBytes, "peer address")
-            mapVersion = try reader.position("map version")
-            target = try reader.read()
-        }
-        if maxVersion >= PeerFeature.lineage.version { lineage = try reader.read() }
+        served = .max
+        // That is enough of an older program's hello to refuse it with a reason.
+        guard maxVersion >= PeerVersion.previous else { return }
+        served = try reader.u8()
+        peerAddress = try reader.text(limit: Registration.maxAddressBytes, "peer address")
+        mapVersion = try reader.position("map version")
+        target = try reader.read()
+        lineage = try reader.read()
         // Only the map knows which other ids belong to a name.
         guard mapVersion > 0 || node == NodeID(name: nodeName) else { throw .invalidValue(what: "node id") }
     }

@@ -6,8 +6,8 @@ package import SynclinePrimitives
 /// the one that dialled when the reply comes.
 package struct HandshakePolicy: Sendable {
     /// Peer protocol versions that this build speaks, both inclusive.
-    package static let minVersion: UInt16 = 1
-    package static let maxVersion: UInt16 = PeerFeature.newestVersion
+    package static let minVersion: UInt16 = PeerVersion.previous
+    package static let maxVersion: UInt16 = PeerVersion.newest
 
     package var own: Hello
     /// The nodes of the cluster, this one included or not.
@@ -24,12 +24,11 @@ package struct HandshakePolicy: Sendable {
         self.memory = memory
     }
 
-    /// From level 2 on the map says who is a member, and older programs are turned away.
+    /// Once the cluster has formed, the map says who is a member.
     package mutating func follow(_ map: ClusterMap) {
         self.map = map
         knownNodes = map.nodes.map(\.id)
         memory.met.removeAll { map.removed.contains($0.node) }
-        own.minVersion = map.requiredFeature.version
         own.mapVersion = map.version
     }
 
@@ -70,9 +69,10 @@ package struct HandshakePolicy: Sendable {
                 ? .rival(cluster: own.clusterID, born: own.lineage.born) : .wrongCluster(own: own.clusterID)
         }
         let version = min(hello.maxVersion, own.maxVersion)
-        guard version >= max(hello.minVersion, own.minVersion) else {
-            throw .wrongVersion(min: own.minVersion, max: own.maxVersion)
-        }
+        // Either shows that the upgrade to the previous release was finished. A node that joins has no map yet.
+        let isRolling = map?.level ?? 0 >= ClusterMap.pieceLevel || hello.minVersion >= PeerVersion.previous
+        let oldest = isRolling ? own.minVersion : own.maxVersion
+        guard version >= max(hello.minVersion, oldest) else { throw .wrongVersion(min: oldest, max: own.maxVersion) }
         guard hello.target ?? own.node == own.node else { throw .otherNode(name: own.nodeName) }
         let isRemoved = map?.removed.contains(hello.node) == true
         guard hello.node != own.node else { throw .sameNode(name: own.nodeName) }

@@ -32,10 +32,14 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
     /// The refusing side has the name that was dialled, but in this other cluster. `born` is its lineage's.
     case rival(cluster: [UInt8], born: UInt64)
 
+    package static let upgradeAdvice =
+        "If it runs an older program, finish the upgrade to 0.14.0, or stop all nodes and start this version"
+
     package var description: String {
         switch self {
         case .wrongCluster: "it belongs to another cluster: check the peer list and the data directory"
-        case .wrongVersion(let min, let max): "there is no common protocol version; it speaks \(min) to \(max)"
+        case .wrongVersion(let min, let max):
+            "there is no common protocol version; it speaks \(min) to \(max). \(Self.upgradeAdvice)"
         case .unknownNode(let name): "node \(name) is not in its list of peers"
         case .sameNode(let name): "both nodes are called \(name): give each its own name"
         case .shardCountDiffers(let count): "it has \(count) shards: all nodes need the same number"
@@ -52,8 +56,8 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
         case .removed: "this node was removed from its cluster: empty the data directory to join it anew"
         case .staleData(let last):
             "it has met this node with newer data (incarnation \(last)): put that data directory back, or empty "
-                + "this one so that the node joins anew. While an upgrade is unfinished or a majority is lost, start "
-                + "this node once with --accept-data-loss"
+                + "this one so that the node joins anew. If the cluster has never had all its founders or has lost its "
+                + "majority, start this node once with --accept-data-loss"
         case .notCertified(let name): "this node's certificate does not name \(name)"
         case .tlsRequired: "its setting tls is required: give this node tls-cert, tls-key and tls-ca"
         }
@@ -120,18 +124,6 @@ extension HandshakeRefusal {
         case 13: self = .copy(name: try reader.text(limit: Handshake.maxNameBytes, "node name"))
         case 14: self = try .rival(cluster: reader.raw(Handshake.clusterIDBytes), born: reader.u64())
         default: throw .unknownTag(what: "refusal", value: UInt64(tag))
-        }
-    }
-}
-
-extension HandshakeRefusal {
-    /// Returns the nearest refusal that a peer of this version can read.
-    package func known(to version: UInt16) -> HandshakeRefusal {
-        guard version < PeerFeature.lineage.version else { return self }
-        return switch self {
-        case .copy(let name): .sameNode(name: name)
-        case .rival(let cluster, _): .wrongCluster(own: cluster)
-        default: self
         }
     }
 }

@@ -6,11 +6,10 @@ import shlex
 
 import pytest
 
-from harness import HOST, Client, Cluster, eventually, program, run, same
+from harness import HOST, Client, Cluster, eventually, run, same
 from support.cache import ask, database, pipeline, refused, store
 from support.growth import begun
 from support.redis_server import redis_server
-from support.upgrade import start_old
 
 DATABASES_LEVEL = 5
 USED = [0, 1, 10, 15]
@@ -184,22 +183,3 @@ def test_the_command_line_takes_a_database(cluster):
     tool("del", "k", "--db", 3)
     assert "--db" in tool("del", "k", "--db", 16, status=64).stderr
     same(ask(cluster[1].resp(), "GET k|SELECT 3|GET k"), ["zero", "OK", None])
-
-
-def test_other_databases_open_when_the_last_older_node_is_upgraded(level_3_program):
-    def upgrade(node):
-        node.binary = program()
-        node.restart()
-
-    with Cluster(3, flags=["--shards", 2, "--request-timeout-ms", 20_000]) as cluster:
-        level = start_old(cluster, level_3_program)
-        cluster[0].resp().must("SET", "k", 0)
-        upgrade(cluster[0])
-        one = database(cluster[0], 1)
-        if level < DATABASES_LEVEL:
-            for answer in ask(one, "SET k 1|GET k|MSET k 1 b 1|FLUSHDB") + ask(cluster[0].resp(), "MOVE k 1"):
-                refused(answer, "UNAVAILABLE", "upgrade")
-        for node in cluster[1:]:
-            upgrade(node)
-        eventually("database 1 opens", lambda: one("SET", "k", 1) == "OK")
-        same(ask(cluster[2].resp(), "GET k|SELECT 1|GET k"), ["0", "OK", "1"])

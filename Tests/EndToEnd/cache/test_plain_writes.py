@@ -6,6 +6,7 @@ import concurrent.futures
 import pytest
 
 from harness import Cluster, same
+from support.upgrade import start_beside_old
 
 
 @pytest.fixture(scope="module")
@@ -49,6 +50,5 @@ def test_a_key_takes_its_writes_in_their_order_whatever_their_modes(cluster):
 
 def test_a_node_of_the_last_release_takes_part(old_program):
     with Cluster(3) as cluster:
-        cluster[0].binary = old_program
-        cluster.start()
+        start_beside_old(cluster, old_program, cluster[0])
         write_everywhere(cluster)

@@ -6,6 +6,7 @@ import json
 import pytest
 
 from harness import Cluster, eventually, same
+from support.upgrade import start_beside_old
 
 SPACES = [f"space-{number}" for number in range(40)]
 
@@ -135,15 +136,11 @@ def test_a_frozen_node_has_no_report_and_hides_no_lock(cluster):
 def test_an_older_node_takes_part_and_rejects_no_link(old_program):
     with Cluster(4) as cluster:
         node, older = cluster[0], cluster[3]
-        older.binary = old_program
-        start(cluster)
+        cluster.use_admin_token()
+        start_beside_old(cluster, old_program, older)
         eventually("the older node leads", lambda: "node-3" in leaders(node))
         lock_everywhere(cluster)
-        # SYNCLINE_OLD_BINARY may name a program from before these routes.
-        if older.http("GET", "/v1/cluster/overview").status == 404:
-            last_node_does_not_answer(node)
-        else:
-            eventually("every node reports", lambda: all(each["report"] for each in overview(node)["nodes"]))
-            eventually("all locks are found", lambda: len(find(node)[0]) == len(SPACES))
-            same(node.http("POST", "/v1/cluster/nodes/node-3/drain").json, {"leads": []})
+        eventually("every node reports", lambda: all(each["report"] for each in overview(node)["nodes"]))
+        eventually("all locks are found", lambda: len(find(node)[0]) == len(SPACES))
+        same(node.http("POST", "/v1/cluster/nodes/node-3/drain").json, {"leads": []})
         assert "syncline_transport_rejected_links_total 0" in older.http("GET", "/metrics").text

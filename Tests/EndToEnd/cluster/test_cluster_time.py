@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from harness import Cluster, Refusal, eventually, fields, program, same
+from harness import Cluster, Refusal, eventually, fields, same
 from support.backups import backup, restore_node
 from support.elections import PATIENT_ELECTIONS
 from support.growth import begun
@@ -106,20 +106,6 @@ def test_a_start_with_clocks_that_are_behind_ages_nothing(is_restored):
         has_aged(node, 0)
         for warning in "the wall clocks have gone back", "an outage is not counted":
             eventually(warning, lambda: any(warning in each.log() for each in cluster))
-
-
-def test_what_an_older_version_stored_begins_to_age_at_the_upgrade(level_3_program):
-    with Cluster(1, binary=level_3_program, flags=["--shards", 2]) as cluster:
-        cluster.start()
-        node = cluster[0]
-        fill(node)
-        node.stop()
-        node.binary = program()
-        start_with_clocks(cluster, HOUR)
-        has_aged(node, 0)
-        node.stop()
-        start_with_clocks(cluster, 2 * HOUR)
-        has_aged(node, 1)
 
 
 def test_a_hand_over_gives_neither_a_key_nor_a_session_its_time_again():

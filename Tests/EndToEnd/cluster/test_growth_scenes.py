@@ -9,6 +9,7 @@ import pytest
 from harness import Cluster, eventually, fields, same
 from support.backups import backup, fencing_token, restore
 from support.growth import at_rest, change, discard, has_moved, join, member, shard, status, tool
+from support.sqs import Queue, endpoint
 
 SHARDS = 4
 FLAGS = ["--shards", SHARDS, "--snapshot-log-bytes", "64KiB", "--wal-segment-bytes", "1MiB"]
@@ -132,6 +133,9 @@ def test_members_stay_fixed_until_a_founder_that_never_starts_is_given_up():
         for each in first, second:
             each.wait_ready()
         first.resp().must("SET", "kept", "before")
+        same(second.redis(db=1).pipeline().rpush("jobs", 1).incr("a").incr("b").execute(), [1, 1, 1])
+        Queue(endpoint(second).client(), "mail").create()
+        assert "still forming" in tool(first, "leave", second.name, status=1).stderr
         assert f"--without {absent.name}" in tool(first, "upgrade", "--finish", status=1).stderr
         tool(first, "upgrade", "--finish", "--without", absent.name)
         cluster.remove(absent)

@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from harness import Cluster, eventually, program, run, same
+from harness import Cluster, eventually, run, same
 from support.backups import backup, restore
 from support.browser import Browser
 from support.certificates import logged, metric
@@ -13,7 +13,6 @@ from support.checked_load import CheckedLoad
 from support.dashboard import agree, cells, visit
 from support.growth import anyone, at_rest, change, findings, status, tool
 from support.peer_tap import tap_peers
-from support.upgrade import check_nothing_is_halted, start_old
 
 SHARDS = 6
 FLAGS = ["--shards", SHARDS, "--wal-segment-bytes", "1MiB"]
@@ -102,25 +101,6 @@ def test_a_node_takes_its_first_zone_and_changes_it_only_when_that_is_accepted()
             restore(restored, cluster.path("backup"))
             eventually("the restored node has its own zone", lambda: zones(restored[0]) == "c")
             same(restored[0].resp()("GET", "kept"), "yes")
-
-
-def test_zones_count_once_the_last_older_node_is_upgraded(level_3_program):
-    with Cluster(4, flags=FLAGS) as cluster:
-        start_old(cluster, level_3_program)
-        with CheckedLoad(cluster) as load:
-            for node, zone in zip(cluster, "aabc"):
-                if node is cluster[-1]:
-                    same((zones(cluster[0]), status(node)["level"]), ("----", 3))
-                node.stop()
-                node.binary, node.env["SYNCLINE_ZONE"] = program(), zone
-                node.start()
-                load.advance()
-                check_nothing_is_halted(cluster)
-            lies_in(cluster, "abc")
-        late = cluster.add()
-        late.binary = level_3_program
-        late.start(wait=False)
-        logged(late, "install a newer program")
 
 
 @pytest.mark.needs("chromium")

@@ -1,28 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a released version stored or backed up opens, whole, in every later one."""
 
+import os
 import shutil
 
 import pytest
 
-from harness import RELEASED, Cluster, eventually, fields, same
+from harness import RELEASED, Cluster, eventually, fields, program, same
 from support.backups import fencing_token, restore
+from support.certificates import logged
 from support.released_data import BACKUP, FLAGS, set_clocks, state, three_nodes, unpack, zones
 
 pytestmark = pytest.mark.needs("c-compiler")
 
 ARCHIVES = sorted(path.name for path in RELEASED.glob("data-*"))
-OF_RELEASES = [f"data-{commit}.tar.xz" for commit in ("51e23a5", "fb1f45c", "a4bfde6", "177d170", "551dac1")]
-WITHOUT_BACKUP = [f"data-{commit}.tar.xz" for commit in ("51e23a5", "c75f07f", "f8239c2", "85d7c6d")]
+WITH_BACKUP = [name for name in ARCHIVES if name != "data-51e23a5.tar.xz"]
 # A restore ends sessions and deliveries, and the key `onlocal` was written after the backup.
 NOT_RESTORED = {"tokens held", "x is taken", "update lock", "leader", "jobs", "receipt", "local", "count"}
 # Archives from before there were databases have no key in another, and their grants open none.
 ONLY_DATABASE_0 = {"databases": {}, "access to database 1": []}
-
-
-def by_tier(archives):
-    """The formats that main had only between two releases are left to the deep tier."""
-    return [pytest.param(name, marks=[] if name in OF_RELEASES else [pytest.mark.deep]) for name in archives]
 
 
 def check_state(cluster, kept, wanted):
@@ -41,17 +37,64 @@ def check_state(cluster, kept, wanted):
             print(f"{part}: stored {str(wanted[part])[:200]}; found {str(found)[:200]}")
 
 
+def taken(cluster, role):
+    return sum(node.log().count(f'"role":"{role}"') for node in cluster if os.path.exists(node.log_path))
+
+
 def test_no_archive_has_gone_missing():
-    assert {*WITHOUT_BACKUP, *OF_RELEASES} <= set(ARCHIVES)
+    assert {name[5:12] for name in ARCHIVES} >= {"51e23a5", "fb1f45c", "a4bfde6", "177d170", "551dac1"}
 
 
-@pytest.mark.parametrize("archive", by_tier(ARCHIVES))
+@pytest.mark.parametrize("archive", ARCHIVES)
 def test_what_a_release_stored_opens_whole(archive):
     with three_nodes() as cluster:
         noted = unpack(RELEASED / archive, cluster)
         cluster.start()
         check_state(cluster, noted["kept"], noted["state"])
         same(zones(cluster[0]), noted.get("zones", {}))
+
+
+@pytest.mark.parametrize("archive", ARCHIVES)
+def test_it_opens_with_a_node_missing_which_catches_up_later(archive):
+    with three_nodes() as cluster:
+        noted = unpack(RELEASED / archive, cluster)
+        for node in cluster[:2]:
+            node.start(wait=False)
+        for node in cluster[:2]:
+            eventually("a list is taken", lambda: node.redis(db=9).pipeline().rpush("a", 1).delete("a").execute())
+        cluster[2].start()
+        check_state(cluster, noted["kept"], noted["state"])
+
+
+@pytest.mark.parametrize("archive", ARCHIVES)
+def test_a_kill_during_the_first_start_changes_nothing(archive):
+    with three_nodes() as cluster:
+        noted = unpack(RELEASED / archive, cluster)
+        for role in ("candidate", "leader", "follower"):
+            seen = taken(cluster, role)
+            for node in cluster:
+                node.start(wait=False)
+            eventually(f"a node is {role}", lambda: taken(cluster, role) > seen)
+            for node in cluster:
+                node.kill()
+        cluster.start()
+        check_state(cluster, noted["kept"], noted["state"])
+
+
+def test_a_node_that_comes_before_the_last_upgrade_is_finished_names_the_remedy_and_loses_nothing(old_program):
+    with three_nodes() as cluster:
+        noted = unpack(RELEASED / "data-177d170.tar.xz", cluster)
+        # The third node has never run 0.14.0, so the others stay at the level of 0.13.0.
+        for node in cluster[:2]:
+            node.binary = old_program
+            node.start(wait=False)
+        cluster[2].start(wait=False)
+        logged(cluster[2], "finish the upgrade to 0.14.0, or stop all nodes and start this version")
+        for node in cluster:
+            node.kill()
+            node.binary = program()
+        cluster.start()
+        check_state(cluster, noted["kept"], noted["state"])
 
 
 def test_an_upgrade_after_a_long_outage_keeps_leases_and_dedup_ids():
@@ -62,7 +105,7 @@ def test_an_upgrade_after_a_long_outage_keeps_leases_and_dedup_ids():
         check_state(cluster, noted["kept"], noted["state"])
 
 
-@pytest.mark.parametrize("archive", by_tier(name for name in ARCHIVES if name not in WITHOUT_BACKUP))
+@pytest.mark.parametrize("archive", WITH_BACKUP)
 def test_what_a_release_backed_up_is_restored_whole(archive):
     def contents(messages):
         return [[name, *message[:4]] for name, _, *message in messages]

@@ -5,7 +5,7 @@ import secrets
 
 import pytest
 
-from harness import HOST, Cluster, eventually, fields, program, run, same
+from harness import HOST, Cluster, eventually, fields, run, same
 from support.backups import backup, restore
 from support.bank import transaction
 from support.cache import ask, broadcast, database, pipeline, refused, told
@@ -14,7 +14,6 @@ from support.data_types import contents, fill_collections
 from support.crowd import crowd, together
 from support.growth import begun
 from support.redis_server import redis_server
-from support.upgrade import start_old
 
 MIB = "x" * 2**20
 SCRIPT = """EVAL "redis.call('SADD', 's', 1)" 0"""
@@ -211,16 +210,3 @@ def test_a_backing_redis_rules_out_collections_but_not_channels(tmp_path):
         for answer in ask(client, f"SADD s 1|BLPOP l 0|{SCRIPT}"):
             refused(answer, "UNSUPPORTED", "backing store")
         same(client("PUBLISH", "news", 1), 0)
-
-
-def test_collections_wait_for_the_last_older_node(level_5_program):
-    with Cluster(3, flags=["--shards", 2, "--request-timeout-ms", 20_000]) as cluster:
-        start_old(cluster, level_5_program)
-        for node in cluster:
-            node.binary = program()
-            node.restart()
-            if node is not cluster[-1]:
-                for answer in ask(node.resp(), f"SADD s 1|BITFIELD b SET u8 0 1|{SCRIPT}"):
-                    refused(answer, "UNAVAILABLE", "upgrade")
-                same(node.resp()("PUBLISH", "news", 1), 0)
-        eventually("collections work", lambda: cluster[0].resp()("SADD", "s", 1) == 1)

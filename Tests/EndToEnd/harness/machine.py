@@ -22,7 +22,7 @@ def program():
 
 def old_program():
     """The program of the last release, or None. It is never the one under test, which would prove nothing."""
-    named = os.environ.get("SYNCLINE_OLD_BINARY") or os.environ.get("SYNCLINE_PREVIOUS_BINARY")
+    named = os.environ.get("SYNCLINE_OLD_BINARY")
     path = os.path.abspath(named or ROOT / ".build-old/syncline")
     if not named and not os.path.exists(path):
         return None

@@ -15,7 +15,6 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from .client import Client, connect
-from .machine import program
 from .ports import HOST, free_port
 from .processes import spawn
 from .waiting import DEADLINE, eventually, same
@@ -54,9 +53,6 @@ class Node:
 
     def start(self, wait=True):
         env = self.default_env | self.cluster.env | self.env
-        # An empty node of an older program does not answer on its peer port, so the two would wait for each other.
-        if self.binary == program() and any(node.binary != self.binary for node in self.cluster):
-            env = {"SYNCLINE_WAIT_FOR_PEERS": "false"} | env
         with open(self.log_path, "ab") as log:
             self.process = spawn(*self.command(), env=env, stdout=log, stderr=log)
         if wait:

@@ -100,7 +100,6 @@ def test_no_revision_holds_a_secret_that_a_rollback_could_write_back(usual):
     ({"sqs": {"existingSecret": "own"}}, "own"),
     ({"sqs": {"enabled": False}}, None),
     ({"auth": {"existingSecret": "own"}}, None),
-    ({"image": {"repository": "syncline", "tag": "0.6.0"}}, None),
     ({"image": {"repository": "syncline", "tag": "0.10.0"}}, "syncline-sqs"),
     (PLAIN, None),
 ])

@@ -9,6 +9,7 @@ import pytest
 from harness import HOST, Cluster, eventually, free_port, run, same
 from support.certificates import Authority, client_env, flags, linked
 from support.machine_faults import faults
+from support.upgrade import start_beside_old
 
 pytestmark = pytest.mark.needs("c-compiler")
 CHECKS = "nodes ports links quorum requests members services clocks sync space threads certificates versions".split()
@@ -26,8 +27,8 @@ class Patient(Cluster):
             node.env, node.flags = faults(self, node.name), flags(self.authority.issue(node.name), self.ca)
         self[0].flags += ["--serve", "locks,cache"]
 
-    def admit(self):
-        self.start()
+    def admit(self, start=None):
+        (start or self.start)()
         linked(self)
         self.reader = self[0].create_token("doctor", "read node:*")
 
@@ -100,8 +101,7 @@ def test_small_faults_are_warnings_that_fail_only_a_strict_check(cluster):
 
 def test_a_node_of_the_last_release_is_a_warning(old_program):
     with Patient() as cluster:
-        cluster[2].binary = old_program
-        cluster.admit()
+        cluster.admit(lambda: start_beside_old(cluster, old_program, cluster[2]))
         new, _, old = (node.http("GET", "/version").json["version"] for node in cluster)
         assert old != new, "the program still has the version of the last release"
         cluster.finds(0, f"warning versions: .*{old} on node-2; {new} on node-0 and node-1")

@@ -114,12 +114,9 @@ def test_refusals_follow_a_node_that_stops_and_changes_its_services(own_cluster)
     assert " or node-2 " in cluster[0].resp()("QUEUE.PUBLISH", "q", "x")
 
 
-@pytest.mark.parametrize("is_older", [False, True], ids=["same-version", "last-release"])
-def test_a_node_without_the_setting_serves_all(request, is_older):
+def test_a_node_without_the_setting_serves_all():
     with Cluster(2, flags=["--shards", 1]) as cluster:
         cluster[0].flags = ["--serve", "locks"]
-        if is_older:
-            cluster[1].binary = request.getfixturevalue("old_program")
         cluster.start()
         linked(cluster)
         assert cluster[1].endpoint in cluster[0].resp()("GET", "k")

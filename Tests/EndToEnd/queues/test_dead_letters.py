@@ -76,17 +76,3 @@ def test_no_letter_is_lost_or_doubled_while_each_node_is_killed(cluster):
     client = cluster[1].resp()
     holds(client, work=len(bodies), failed=0)
     same(sorted(message["body"] for message in receive_all(client, "work")), bodies)
-
-
-def test_beside_an_older_node_only_queues_of_one_tag_are_linked(level_3_program):
-    with Cluster(3) as cluster:
-        newer, cluster[2].binary = cluster[2].binary, level_3_program
-        cluster.start()
-        client = cluster[0].resp()
-        assert "{jobs}.dead" in client("QUEUE.DECLARE", "jobs", "DEADLETTER", "failed")
-        client.must("QUEUE.PUBLISH", "jobs", "early")
-        reject_all(cluster[2], "jobs")
-        cluster[2].binary = newer
-        cluster[2].restart()
-        eventually("the rules have changed", lambda: client("QUEUE.UPDATE", "jobs", "DEADLETTER", "failed") == "OK")
-        holds(client, jobs=0, failed=1)

@@ -7,6 +7,7 @@ import pytest
 
 from harness import Cluster, Load, connect, eventually, same
 from support.certificates import Authority, flags, lines, linked, logged, metric, serial, settled
+from support.upgrade import start_old
 
 
 @pytest.fixture
@@ -118,9 +119,7 @@ def test_tls_is_turned_on_under_load(cluster, old):
 
 
 def test_tls_is_turned_on_under_load_during_an_upgrade(cluster, old, old_program):
-    for node in cluster:
-        node.binary = old_program
-    cluster.start()
+    start_old(cluster, old_program)
     with Load(cluster) as load:
         turn_on(cluster, old, load)
 

@@ -6,6 +6,7 @@ import secrets
 import pytest
 
 from harness import Cluster, Load, eventually, fields, same
+from support.upgrade import start_old
 
 GRANTS = ["read,write cache:load:*", "read,write lock:default/*", "read,write queue:jobs"]
 
@@ -38,7 +39,6 @@ def require_tokens(cluster, load):
 
 
 def introduce_tokens(cluster):
-    cluster.start()
     before = cluster[0].resp()
     before.must("QUEUE.PUBLISH", "jobs", "first")
     before.must("QUEUE.CONSUMER", "OPEN", "jobs", "worker", "TTL", 600_000)
@@ -54,12 +54,12 @@ def introduce_tokens(cluster):
 
 
 def test_tokens_become_required_under_load(cluster):
+    cluster.start()
     introduce_tokens(cluster)
 
 
 def test_tokens_become_required_under_load_during_an_upgrade(cluster, old_program):
-    for node in cluster:
-        node.binary = old_program
+    start_old(cluster, old_program)
     introduce_tokens(cluster)
 
 

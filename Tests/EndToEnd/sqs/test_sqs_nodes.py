@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""SQS under a node's settings, beside an older node, and when nodes fail."""
+"""SQS under a node's settings and when nodes fail."""
 
 import contextlib
 import os
@@ -37,24 +37,6 @@ def test_settings_give_the_url_and_bound_messages_waits_and_services():
         node.flags = ["--serve", "locks,cache"]
         node.restart()
         assert outcome(poll.to(node)) == (503, "ServiceUnavailable")
-
-
-def test_requests_get_503_until_the_last_node_is_upgraded(level_3_program):
-    with Cluster(3, flags=["--shards", 2]) as cluster:
-        cluster[2].binary = level_3_program
-        cluster.start()
-        cluster[2].resp().must("QUEUE.PUBLISH", "early", "work")
-        sqs = endpoint(cluster[0]).client()
-        early = Queue(sqs, "early")
-        for action in Queue(sqs, "later").create, early.send, early.receive:
-            # The words depend on whether the old node leads the shard.
-            with refused("ServiceUnavailable", ("upgrade", "older version"), status=503):
-                action()
-        cluster[2].binary = cluster.binary
-        cluster[2].restart()
-        eventually("SQS is served", lambda: by_json("CreateQueue", QueueName="early").to(cluster[0]).status == 200)
-        early.delete(early.take())
-        assert early.counts() == [0, 0, 0]
 
 
 def test_a_lost_majority_gives_5xx_and_labels_and_receipts_outlive_it():

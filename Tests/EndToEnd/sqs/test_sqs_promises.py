@@ -6,9 +6,9 @@ import json
 import boto3
 import pytest
 
-from harness import Cluster, eventually
+from harness import eventually
 from support.sqs import ACCOUNT, INVALID, Queue, endpoint, entries, nodes, refused, text
-from support.sqs_wire import by_form, by_json, outcome, stats
+from support.sqs_wire import by_form, by_json, outcome
 
 
 def bodies(messages):
@@ -214,32 +214,3 @@ def test_encryption_needs_the_word_of_the_operator_and_an_identity_a_signature(q
         sts = boto3.client("sts", endpoint_url=at.url, aws_access_key_id=at.key_id, aws_secret_access_key=at.secret)
         assert sts.get_caller_identity()["Account"] == ACCOUNT
         assert outcome(by_form("GetCallerIdentity").to(node)) == (403, "MissingAuthenticationToken")
-
-
-def test_an_upgrade_serves_throughout_and_brings_hidden_letters_to_light(level_5_program):
-    with Cluster(3, flags=["--shards", 4]) as cluster:
-        new_program = cluster[0].binary
-        for node in cluster:
-            node.binary = level_5_program
-        cluster.start()
-        probes = [by_json("GetQueueUrl", QueueName=f"none{number}") for number in range(40)]
-        eventually("all shards serve SQS", lambda: all(probe.to(cluster[0]).status == 400 for probe in probes))
-        sqs = endpoint(cluster[0]).client()
-        dead = Queue(sqs, "dead").create()
-        source = Queue(sqs, "source").create(RedrivePolicy=dead.as_target())
-        cluster[0].resp().must("QUEUE.UPDATE", source.name, "LANES", 4)
-        dead.delete_queue()
-        dead.create()
-        for _ in range(8):
-            source.send()
-        fail_all(source)
-        eventually("the letters have left", lambda: stats(cluster[0], source.name)["moved_out_total"] == 8)
-        assert dead.counts()[0] < 8
-        for place, node in enumerate(cluster):
-            fifo = Queue(sqs, f"during-{place}.fifo").create(ContentBasedDeduplication="true")
-            send(fifo, "ab")
-            assert bodies(fifo.receive(ReceiveRequestAttemptId="one", VisibilityTimeout=0)) == "a"
-            node.binary = new_program
-            node.restart()
-        dead.reaches(8, 0, 0)
-        assert bodies(fifo.receive()) == "a"

@@ -56,7 +56,7 @@ def change(cluster, method, path="", body=None):
 
 
 def newest_level(node):
-    """The node's program goes so far. One from before levels lacks the route, and its clusters count as level 1."""
+    """The node's program goes so far."""
     def told():
         answer = node.http("GET", "/v1/cluster/upgrade")
         return 1 if answer.status == 404 else answer.status == 200 and answer.json["newest_level"]

@@ -70,7 +70,7 @@ def frame(kind: int, body: bytes) -> bytes:
 
 
 def who(name: str) -> bytes:
-    return frame(4, bytes([len(name)]) + name.encode() + b"\x01\x00")
+    return frame(4, bytes([len(name)]) + name.encode() + b"\x01\x00\x08")
 
 
 def exchange(node: Node, question: bytes, tls: ssl.SSLContext | None = None) -> bytes:

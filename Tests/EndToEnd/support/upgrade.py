@@ -1,9 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Rolling upgrades from an older program to the one under test.
-
-Each program is asked for its newest level. What must hold follows from the two answers, so the same steps serve for a
-release that raises the level and for one that does not.
-"""
+"""Rolling upgrades from the last release to the program under test."""
 
 import random
 import time
@@ -11,17 +7,14 @@ import time
 from harness import Client, Cluster, Node, eventually, program, run, same
 
 from .bank import Bank, transaction
-from .certificates import logged, metric
+from .certificates import metric
 from .checked_load import Caller, CheckedLoad
 from .counter import count
 from .growth import at_rest, begun, newest_level, say, status, tool
 
-# Members can change from the first of these levels on, and a commit can have several keys from the second.
-GROWING_LEVEL, COMMIT_LEVEL = 2, 3
 # The logs are cut often, so that the two programs also read each other's snapshots.
 FLAGS = ["--snapshot-log-bytes", "64KiB", "--wal-segment-bytes", "4MiB"]
 KEYS = [f"key:{number}" for number in range(24)]
-PAIRS = [word for key in KEYS for word in (key, 1)]
 
 
 def start_old(cluster: Cluster, old: str) -> int:
@@ -31,6 +24,16 @@ def start_old(cluster: Cluster, old: str) -> int:
     cluster.start()
     begun(cluster)
     return newest_level(cluster[0])
+
+
+def start_beside_old(cluster: Cluster, old: str, older: Node) -> None:
+    """Founds the cluster with the old program, as a rolling upgrade needs it, and upgrades all nodes but one."""
+    start_old(cluster, old)
+    for node in cluster:
+        if node is not older:
+            node.stop()
+            node.binary = program()
+            node.start()
 
 
 def check_nothing_is_halted(cluster: Cluster) -> None:
@@ -78,22 +81,13 @@ def rolling_upgrade(old: str, shards: int, stage_seconds: float = 0) -> None:
                 assert last.name in str(awaited), awaited
             else:
                 same(awaited, None)
-            # The first release tells no level.
-            same([status(node).get("level", 1) for node in cluster], [old_level] * 3)
+            same([status(node)["level"] for node in cluster], [old_level] * 3)
             install(last, new)
-            # Only the first level waits for the operator. Later ones begin when the last node has been upgraded.
-            if old_level < GROWING_LEVEL:
-                same([status(node)["level"] for node in cluster], [old_level] * 3)
 
-            fourth = cluster.add()
-            if old_level < GROWING_LEVEL:
-                say("a fourth node waits for the end of the upgrade")
-                fourth.start(wait=False)
-                logged(fourth, "upgrade")
             say("the upgrade is finished")
             tool(first, "upgrade", "--finish")
-            if not fourth.process:
-                fourth.start(wait=False)
+            fourth = cluster.add()
+            fourth.start(wait=False)
             fourth.wait_ready()
             begun(cluster)
             at_rest(cluster, load=load)
@@ -122,23 +116,7 @@ def check_one_key(client: Client, old: Client) -> None:
     same(transaction(client, *[("GET", key) for key in KEYS]), old("MGET", *KEYS))
 
 
-def check_several_keys_are_refused(client: Client) -> None:
-    for answer in [transaction(client, *[("INCR", key) for key in KEYS]), client("RENAME", *KEYS[:2]),
-                   client("EVAL", "redis.call('DEL', KEYS[1]) redis.call('DEL', KEYS[2])", 2, *KEYS[:2]),
-                   client("CACHE.COMMIT", "REMOVE", KEYS[0], "REMOVE", KEYS[1])]:
-        assert "syncline cluster upgrade" in str(answer), answer
-    same(client("MGET", *KEYS), ["12"] * len(KEYS))
-    # MSET worked before, so it goes on key by key.
-    same((client("MSET", *PAIRS), client("MGET", *KEYS)), ("OK", ["1"] * len(KEYS)))
-
-
 def transactions_beside_an_old_node(old: str) -> None:
-    """What has one key works. What has several works if the old node knows it, and is otherwise refused whole."""
-    def install(node: Node) -> None:
-        node.stop()
-        node.binary = program()
-        node.start()
-
     def transfer(prefix: str) -> None:
         with Bank(cluster, [prefix]) as bank:
             bank.advance(10)
@@ -146,24 +124,18 @@ def transactions_beside_an_old_node(old: str) -> None:
 
     with Cluster(3, flags=["--wal-segment-bytes", "4MiB"]) as cluster:
         first, second, last = cluster
-        old_level = start_old(cluster, old)
-        install(first)
-        install(second)
+        start_beside_old(cluster, old, last)
         eventually("the old node is the home of a key", lambda: any(
             first.http("GET", f"/v1/cache/{key}/line").json["home"] == last.name for key in KEYS), within=120)
         check_one_key(first.resp(), last.resp())
-        if old_level < COMMIT_LEVEL:
-            check_several_keys_are_refused(second.resp())
-        else:
-            transfer("mixed:")
+        transfer("mixed:")
         with first.redis().lock("job", timeout=60):
             same(last.resp()("EXISTS", "job"), 1)
         same(last.resp()("EXISTS", "job"), 0)
         say(f"beside the old node, four threads counted to 400 in {count([first, second]):.2f} s")
         check_nothing_is_halted(cluster)
 
-        install(last)
-        eventually("the upgrade is finished", lambda: tool(first, "upgrade", "--finish", status=None).returncode == 0)
-        for node in cluster:
-            eventually(f"{node.name} takes several keys", lambda: node.redis().pipeline().incr("a").incr("b").execute())
+        last.stop()
+        last.binary = program()
+        last.start()
         transfer("upgraded:")

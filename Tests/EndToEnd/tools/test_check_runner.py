@@ -61,8 +61,7 @@ def test_ci_elsewhere_names_what_it_skips_and_builds_no_release(tmp_path, monkey
     (tmp_path / "scripts/setup.sh").write_text("#!/bin/sh\n")
     (tmp_path / "swift").write_text("#!/bin/sh\necho 'Swift version 6.3.99 (swift-6.3.99-RELEASE)'\n")
     (tmp_path / "swift").chmod(0o755)
-    for name in ("SYNCLINE_OLD_BINARY", "SYNCLINE_PREVIOUS_BINARY"):
-        monkeypatch.delenv(name, raising=False)
+    monkeypatch.delenv("SYNCLINE_OLD_BINARY", raising=False)
     monkeypatch.setenv("CI", "true")
     monkeypatch.setenv("RELEASES", str(tmp_path / "missing"))
     monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
@@ -72,7 +71,7 @@ def test_ci_elsewhere_names_what_it_skips_and_builds_no_release(tmp_path, monkey
     monkeypatch.setattr(processes, "ROOT", tmp_path)
     tiers.set_up_real_processes(checks)
     results = forbid_skips(checks.results, allowed_skips((ROOT / ".ci/allowed-skips").read_text()))
-    assert [result.outcome for result in results] == ["skipped", "passed", "skipped", "skipped", "skipped"], results
+    assert [result.outcome for result in results] == ["skipped", "passed", "skipped"], results
     assert "Swift 6.3.99" in results[0].detail and "551dac1" in results[-1].detail
 
 
@@ -192,9 +191,7 @@ def test_a_swift_test_has_the_tags_of_its_suites():
     assert (test, test.suite) == (SwiftTest("M.Outer/S/a()", {"alone", "quick"}), "M.Outer/S")
 
 
-@pytest.mark.parametrize("variable", ["SYNCLINE_OLD_BINARY", "SYNCLINE_PREVIOUS_BINARY"])
-def test_the_program_under_test_is_refused_as_the_older_one(monkeypatch, variable):
-    monkeypatch.delenv("SYNCLINE_OLD_BINARY", raising=False)
-    monkeypatch.setenv(variable, program())
+def test_the_program_under_test_is_refused_as_the_older_one(monkeypatch):
+    monkeypatch.setenv("SYNCLINE_OLD_BINARY", program())
     with pytest.raises(AssertionError, match="is the program under test"):
         old_program()

@@ -63,8 +63,6 @@ final class CacheModelPort: CachePort {
     private var index: UInt64 = 0
     /// An absent key has the version of its removal.
     private var removals: [CacheKey: CacheVersion] = [:]
-    /// Some node of the cluster knows no commits.
-    var hasOldNodes = false
     var commitRefusal: TransactionRefusal?
     var commitFailure: CacheFailure?
     var holdFailure: CacheFailure?
@@ -125,8 +123,6 @@ final class CacheModelPort: CachePort {
     { false }
 
     var lackOfCollections: CacheFailure?
-
-    func lackOfUpgrade(for feature: String) -> CacheFailure? { nil }
 
     func consult(_ question: Consultation, timeout: Interval, completion: @escaping (Finding?) -> Void) {
         completion(nil)
@@ -223,9 +219,6 @@ final class CacheModelPort: CachePort {
 
     private func carryOut(_ commit: CacheTransaction) -> CacheTransactionResult {
         if let refusal = commit.validate() ?? commitRefusal { return .refused(refusal) }
-        if hasOldNodes, commit.steps.count > 1, commit.steps.contains(where: \.isWrite) {
-            return .refused(.needsUpgrade)
-        }
         if let failure = failure ?? commitFailure { return .failed(failure) }
         for step in commit.steps where evaluate(.put("", if: step.condition), step.key).answer != .done {
             return .conflict(step.key)
@@ -315,7 +308,6 @@ final class CacheModelPort: CachePort {
     }
 
     /// The cursor is a place in the order of the keys.
-    var hasDatabases = true
     var confirmingReplicas: Int { 1 }
     /// The answers to subscriptions that the test holds back, or nil if they come at once.
     var subscribing: [() -> Void]?

@@ -109,13 +109,12 @@ labels:
 {{- end }}
 
 {{/*
-Is empty if the nodes get no SQS key. Images up to 0.6 refuse its setting. Whoever brings the admin token may render
-without `lookup`, where a key of the chart's would change at every run. With --reuse-values, `sqs` may be missing.
+Is empty if the nodes get no SQS key. Whoever brings the admin token may render without `lookup`, where a key of the
+chart's would change at every run. With --reuse-values, `sqs` may be missing.
 */}}
 {{- define "syncline.sqsSecret" -}}
 {{- $sqs := .Values.sqs | default dict }}
-{{- $isEarlier := regexMatch `^v?0\.[0-6]($|\D)` (toString .Values.image.tag) }}
-{{- if and .Values.auth.enabled (dig "enabled" true $sqs) (not $isEarlier) }}
+{{- if and .Values.auth.enabled (dig "enabled" true $sqs) }}
 {{- $own := empty .Values.auth.existingSecret | ternary (printf "%s-sqs" (include "syncline.name" .)) "" }}
 {{- $sqs.existingSecret | default $own }}
 {{- end }}

@@ -34,29 +34,19 @@ extension Queue {
         }
         let handle = WaitHandle()
         let value = try await handle.run { () async throws(SynclineError) in
-            let mayRecall = client.receiveIDRefusal.withLock { $0.map { $0 + .seconds(60) < .now } ?? true }
-            if mayRecall, let value = try await receiveWithID(wait: wait, lease: lease, handle, make) { return value }
-            let value = try await client.wait(wait, lease: lease, handle, recover: {}, make)
-            if mayRecall { client.receiveIDRefusal.withLock { $0 = .now } }
-            return value
+            let id = randomName() + randomName()
+            // If this fails, the leases still end.
+            @Sendable func recall() async { _ = try? await call(Command("QUEUE.RECALL", name, id)) }
+            do throws(SynclineError) {
+                return try await client.wait(wait, lease: lease, handle, recover: recall) {
+                    make($0).appending("ID", id)
+                }
+            } catch {
+                if error.outcome == .unknown { Task { await recall() } }
+                throw error
+            }
         }
         return try Reply.deliveries(value, from: self)
-    }
-
-    /// Returns nil if the node refuses the command, which an older one does for the id's sake.
-    private func receiveWithID(wait: Duration, lease: Duration?, _ handle: WaitHandle, _ make: (LockWait) -> Command)
-        async throws(SynclineError) -> RESPValue?
-    {
-        let id = randomName() + randomName()
-        // If this fails, the leases still end.
-        @Sendable func recall() async { _ = try? await call(Command("QUEUE.RECALL", name, id)) }
-        do {
-            return try await client.wait(wait, lease: lease, handle, recover: recall) { make($0).appending("ID", id) }
-        } catch {
-            if error.outcome == .unknown { Task { await recall() } }
-            guard error.code == .invalid else { throw error }
-            return nil
-        }
     }
 
     func receiveCommand(count: Int, wait: LockWait, lease: Duration?) -> Command {

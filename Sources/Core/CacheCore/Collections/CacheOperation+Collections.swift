@@ -9,24 +9,6 @@ extension CacheOperation {
         }
     }
 
-    /// Whether only nodes of feature level 6 or later can read it.
-    package var needsCollectionLevel: Bool {
-        switch self {
-        case .bitField, .raise: true
-        default: isOfCollection
-        }
-    }
-
-    /// Whether only nodes of feature level 7 can.
-    package var needsPieceLevel: Bool {
-        switch self {
-        case .raise: true
-        case .collection(let operation): operation.isOfGroups
-        case .setCollection(let value, _): value.itemCount > value.count
-        default: false
-        }
-    }
-
     package var addsMembers: Bool {
         if case .collection(let operation) = self { operation.addsContent } else { isOfCollection }
     }

@@ -22,8 +22,7 @@ extension CacheHome {
         }
         admitted.add(demand.growth)
         // All keys of an entry get its version, so only a key's first pipelined write may join the turn's entry.
-        if context.sharesEntries, line.pipelined.isEmpty || leavesOut(.keyTwiceInEntry), let set = PlainSet(key, write)
-        {
+        if line.pipelined.isEmpty || leavesOut(.keyTwiceInEntry), let set = PlainSet(key, write) {
             gatheredSets.append(set)
         } else {
             propose(.write(key, write.payload), work, key, &effects)
@@ -35,7 +34,7 @@ extension CacheHome {
     /// Returns false, and does nothing, unless the SET is new and its key is not in the directory.
     mutating func pipeline(_ set: PlainSet, _ from: CacheMember, _ context: HomeContext) -> Bool {
         let demand = StoreDemand(bytes: set.bytes + CacheEntry.overhead)
-        guard phase == .active, context.sharesEntries, serves(set.key), judge(demand, context) == .taken,
+        guard phase == .active, serves(set.key), judge(demand, context) == .taken,
             case .new = verdicts.lookup(set.id, floor: set.floor, from: from),
             let place = directory.insertVacant(set.key)
         else { return false }

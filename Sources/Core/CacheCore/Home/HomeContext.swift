@@ -15,9 +15,7 @@ package struct HomeContext {
     let awaitsDisk: Bool
     /// What may wait to be written back.
     package let maxDirtyBytes: Int
-    /// Whether every replica will be able to apply `CacheCommand.sets`.
-    let sharesEntries: Bool
-    /// Whether some keys may be evicted, and every replica will be able to apply that.
+    /// Whether some keys may be evicted.
     let evicts: Bool
     /// Whether other nodes vote in the shard.
     let hasPeers: Bool
@@ -33,8 +31,6 @@ package struct HomeContext {
         room: StoreRoom = StoreRoom(),
         awaitsDisk: Bool = false,
         maxDirtyBytes: Int = .max,
-        sharesEntries: Bool = false,
-        knowsEviction: Bool = false,
         hasPeers: Bool = false,
         index: UInt64 = 0
     ) {
@@ -46,8 +42,7 @@ package struct HomeContext {
         self.room = room
         self.awaitsDisk = awaitsDisk
         self.maxDirtyBytes = maxDirtyBytes
-        self.sharesEntries = sharesEntries
-        self.evicts = knowsEviction && store.policies.evicts
+        self.evicts = store.policies.evicts
         self.index = index
         self.hasPeers = hasPeers
     }

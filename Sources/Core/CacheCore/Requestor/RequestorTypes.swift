@@ -77,24 +77,7 @@ package struct RequestorEffects: Sendable {
 
     package init() {}
 
-    /// Puts the requests into the best form that a home of this peer version understands.
-    package mutating func adapt(toPeerVersion version: UInt16) {
-        if version >= PeerFeature.sharedSets.version { joinSets() }
-        guard version < PeerFeature.storeTerms.version else { return }
-        let knowsEviction = version >= PeerFeature.rules(.fifth).version
-        send = send.compactMap {
-            switch $0 {
-            case .uses, .subscribe: knowsEviction ? $0 : nil
-            // The version is not known yet. The home asks again, and would take a missing digest for dissent.
-            case .synchronised(_, let policies, let terms) where version == 0 && (policies != 0 || terms != nil): nil
-            case .synchronised(let view, let policies, _):
-                .synchronised(view: view, policies: knowsEviction ? policies : 0)
-            default: $0
-            }
-        }
-    }
-
-    /// Joins the plain SETs that follow each other in `send`, for a home that understands `HomeRequest.sets`.
+    /// Joins the plain SETs that follow each other in `send`.
     package mutating func joinSets() {
         var (count, bytes) = (0, 0)
         var sets: [PlainSet] = []

@@ -58,8 +58,8 @@ package struct CacheState: Sendable {
     }
 
     package mutating func follow(_ rules: RuleSet) {
-        store.hasExactFloor = rules >= .tenth
-        abortsAtLimits = rules >= .tenth
+        store.hasExactFloor = rules.hasExactVersionFloor
+        abortsAtLimits = rules.abortsAtLimits
     }
 
     // MARK: Reading

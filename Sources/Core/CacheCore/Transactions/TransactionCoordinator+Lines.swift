@@ -70,7 +70,7 @@ extension TransactionCoordinator {
         }
         job.skipsBusyKeys = false
         job.misses += 1
-        let obstacle = reach == .full ? job.obstacle : .needsUpgrade
+        let obstacle = job.obstacle
         if let obstacle, job.misses >= configuration.maxCollects { return .refused(obstacle) }
         if obstacle == nil, job.misses >= configuration.patience { return share(&job, inOrder: false, now, &effects) }
         return now < job.deadline ? collect(&job, before: job.values, &effects) : Self.late
@@ -133,7 +133,7 @@ extension TransactionCoordinator {
         if job.steps[0].condition == job.values[0].condition { return .conflict(job.keys[0]) }
         guard now < job.deadline else { return Self.late }
         job.misses += 1
-        let isContended = job.misses >= configuration.patience && reach == .full
+        let isContended = job.misses >= configuration.patience
         return isContended ? attempt(&job, now, &effects) : collect(&job, before: nil, &effects)
     }
 }

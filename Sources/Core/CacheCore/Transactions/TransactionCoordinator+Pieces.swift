@@ -70,12 +70,12 @@ extension TransactionCoordinator {
     }
 
     func mayHoldInPieces(_ job: borrowing TransactionJob) -> Bool {
-        if case .hold(isClusterWide: true) = job.goal { hasPieces && reach == .full } else { false }
+        if case .hold(isClusterWide: true) = job.goal { true } else { false }
     }
 
     /// Tells the shards that the job is still at work, unless it has just done so.
     mutating func renew(_ job: inout TransactionJob, _ now: Instant, _ effects: inout TransactionEffects) {
-        guard now >= job.renewsAt, hasPieces else { return }
+        guard now >= job.renewsAt else { return }
         job.renewsAt = now + configuration.renewalInterval
         if job.isLarge, !job.isLent { resting[job.number] = job.renewsAt }
         for shard in job.prepared + job.held.filter({ !job.prepared.contains($0) }) {

@@ -15,8 +15,6 @@ package struct TransactionConfiguration: Sendable {
     package var window: Int = 64
     /// The most bytes of values in a consistent read or a hold.
     package var consistentReadBytes = TransactionLimits.bytes
-    /// The time that a transaction waits for a feature level that is about to begin.
-    package var levelWait: Interval = .milliseconds(2_000)
     /// The router tries so long to give keys back. After that the homes free them by themselves.
     package var cleanupTimeout: Interval = .milliseconds(5_000)
     /// The size above which a transaction goes in pieces, and the size of those.
@@ -39,15 +37,6 @@ package struct TransactionConfiguration: Sendable {
 /// Carries out the transactions and consistent reads of one loop's clients (docs/COHERENCE.md). It keeps nothing that
 /// must survive it: if its node dies, the shards end what it has begun.
 package struct TransactionCoordinator: Sendable {
-    /// What the cluster's feature level allows.
-    package enum Reach: Sendable {
-        /// Some node may not know transactions, so only single writes and reads are sent.
-        case oneKey
-        /// All nodes know them, and the feature level is about to say so.
-        case starting
-        case full
-    }
-
     struct Awaited: Sendable {
         var job: UInt64
         var round: Int
@@ -56,10 +45,7 @@ package struct TransactionCoordinator: Sendable {
     }
 
     package let configuration: TransactionConfiguration
-    package var reach: Reach = .full
     package var layout: KeyLayout
-    /// Whether all nodes know pieces, renewals and overdrafts.
-    package var hasPieces = true
     package internal(set) var statistics = TransactionStatistics()
     private var jobs = LookupTable<UInt64, TransactionJob>()
     private var awaited = LookupTable<UInt64, Awaited>()
@@ -102,10 +88,9 @@ package struct TransactionCoordinator: Sendable {
             }
             if let patience = commit.patience, commit.steps.count > 1 { job.deadline = min(deadline, now + patience) }
             refusal = commit.validate()
-            job.isLarge = !commit.fitsEntries(of: hasPieces ? configuration.entry : .largest, in: layout)
-            if job.isLarge, !hasPieces { refusal = refusal ?? .needsUpgrade }
-            (job.goal, job.steps, job.keys) = (.commit(durability), commit.steps, commit.steps.map(\.key))
-            if hasPieces { job.steps = commit.markedSteps(isHeld: !job.held.isEmpty && !configuration.isWrittenBack) }
+            job.isLarge = !commit.fitsEntries(of: configuration.entry, in: layout)
+            (job.goal, job.keys) = (.commit(durability), commit.steps.map(\.key))
+            job.steps = commit.markedSteps(isHeld: !job.held.isEmpty && !configuration.isWrittenBack)
         case .consistentRead(let keys): job.read(keys)
         case .hold(let keys, let isClusterWide):
             job.goal = .hold(isClusterWide: isClusterWide)
@@ -173,12 +158,8 @@ package struct TransactionCoordinator: Sendable {
 
     /// Must be called every few tens of milliseconds while the coordinator is not idle.
     package mutating func tick(now: Instant, into effects: inout TransactionEffects) {
-        for (number, end) in resting where end <= now || reach != .starting {
+        for (number, end) in resting {
             switch jobs[number]?.phase {
-            case .awaitingLevel:
-                step(number, now, &effects) { coordinator, job, effects in
-                    coordinator.reach == .full ? coordinator.admit(&job, now, &effects) : .refused(.needsUpgrade)
-                }
             case .awaitingTurn where end <= now: step(number, now, &effects) { _, _, _ in Self.late }
             case .lent where end <= now: release(TransactionHold(number: number), now: now, into: &effects)
             case .ordering, .piecing, .deciding: keepAlive(number, now, &effects)
@@ -243,12 +224,6 @@ package struct TransactionCoordinator: Sendable {
     {
         resting[job.number] = nil
         let hasTurn = job.isLent
-        if job.keys.count > 1, job.writes, reach != .full {
-            guard reach == .starting, !hasTurn else { return .refused(.needsUpgrade) }
-            job.enter(.awaitingLevel)
-            resting[job.number] = min(job.deadline, now + configuration.levelWait)
-            return nil
-        }
         let needsTurn =
             switch job.goal {
             case .commit: job.writes && !job.isLarge && job.singleWrite == nil
@@ -282,7 +257,7 @@ package struct TransactionCoordinator: Sendable {
             job.enter(.writing(answers: nil))
             call(&job, 0, .write(payload, durability), &effects)
             return nil
-        case .hold(isClusterWide: true) where reach == .full: return order(&job, now, &effects)
+        case .hold(isClusterWide: true): return order(&job, now, &effects)
         case .hold, .consistentRead: break
         }
         return collect(&job, before: nil, &effects)

@@ -10,7 +10,6 @@ struct TransactionJob: Sendable {
     }
 
     enum Phase: Sendable {
-        case awaitingLevel
         case awaitingTurn
         /// It reads all keys, and compares them with the collect before.
         case collecting(before: [LineData]?)

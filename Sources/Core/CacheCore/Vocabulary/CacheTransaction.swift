@@ -140,8 +140,7 @@ package enum TransactionRefusal: UInt8, Sendable, CaseIterable {
     case tooLarge = 1
     case keyTooLong = 2
     case repeatedKey = 3
-    /// Several keys need a feature level that some node does not know yet.
-    case needsUpgrade = 4
+    // The tag 4 is retired.
     /// The first of three refusals that are as in `CacheRefusal`.
     case outOfMemory = 5
     case tooDirty = 6

@@ -9,32 +9,13 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     package static let vacant = ClusterMap(nodes: [], placement: [], replicas: 1)
     /// The feature level from which on the members can change.
     package static let growingLevel: UInt64 = 2
-    /// The feature level from which on a transaction can have several keys.
+    /// The feature level from which on the next one waits for nodes that are down.
     package static let transactionLevel: UInt64 = 3
     /// The feature level from which on the map can have zones.
     package static let zoneLevel: UInt64 = 4
-    /// The feature level from which on the cache has databases.
-    package static let databaseLevel: UInt64 = 5
-    /// The feature level from which on the cache has collections and grants can name channels.
-    package static let collectionLevel: UInt64 = 6
-    /// The feature level from which on a transaction can be logged in pieces.
+    /// The feature level from which on keys can move between shards and leases can be short.
     package static let pieceLevel: UInt64 = 7
     package static let newestLevel: UInt64 = pieceLevel
-
-    /// Returns the highest feature level that a node understands if its links have this version.
-    package static func level(ofPeerVersion version: UInt16) -> UInt64 {
-        let added: [PeerFeature] = [.growth, .transactions, .zones, .databases, .collections, .pieces]
-        return 1 + UInt64(added.count { $0.version <= version })
-    }
-
-    /// What a node must support to read this map and to understand its feature level.
-    package var requiredFeature: PeerFeature {
-        if level >= Self.pieceLevel { return .pieces }
-        if level >= Self.collectionLevel { return .collections }
-        if level >= Self.databaseLevel { return .databases }
-        if level >= Self.zoneLevel { return .zones }
-        return level >= Self.transactionLevel ? .transactions : .growth
-    }
 
     /// A number that rises with each change.
     package var version: UInt64 = 0
@@ -81,7 +62,8 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
         min(Self.newestLevel, nodes.lazy.filter { $0.state != .down }.map(\.registration.level).min() ?? 0)
     }
 
-    package var canGrow: Bool { level >= Self.growingLevel }
+    /// Whether the founders have all met. Until then the cluster serves everything, but cannot change its members.
+    package var isFormed: Bool { level >= Self.growingLevel }
 
     package subscript(option: ClusterOption) -> UInt64 {
         get { option.rawValue < options.count ? options[Int(option.rawValue)] : option.initial }

@@ -21,7 +21,7 @@ package struct ClusterState: Sendable {
         hasLease: (NodeID) -> Bool
     ) -> ClusterAnswer {
         guard let before = map else {
-            guard case .begin(let first) = command, first.canGrow else { return Self.notBegun }
+            guard case .begin(let first) = command, first.isFormed else { return Self.notBegun }
             map = first
             return .done(version: first.version)
         }
@@ -40,7 +40,7 @@ package struct ClusterState: Sendable {
 
     package static let notBegun: ClusterAnswer = .refused(
         .upgradeFirst,
-        reason: "the cluster is still at level 1; syncline cluster upgrade shows which nodes it waits for"
+        reason: "the cluster is still forming, and cannot change until all nodes of its peers have run at the same time"
     )
 }
 

@@ -12,8 +12,8 @@
         case plannerByLoad
         /// A node is removed from the map while it is in the cache's view.
         case removedWithLease
-        /// Feature level 2 begins when all nodes are connected, whatever their programs understand.
-        case earlyLevel
+        /// A leader proposes the newest rules, whatever the programs of the other replicas understand.
+        case earlyRules
         /// A new leader's cluster time begins at the last stamp in the log.
         case timeStandsStill
         /// SETs that share an entry are carried out without a look at the request table.

@@ -163,45 +163,4 @@ extension QueueResponse {
         guard case .published(let all) = self, all.first?.isDuplicate == true else { return nil }
         return .published(all.map { Published(id: $0.id, status: $0.isDuplicate ? .duplicate : .stored) })
     }
-
-    /// The response as a node reads it that does not know rule set 6.
-    package var withoutHistories: QueueResponse {
-        func older(_ view: MessageView) -> MessageView {
-            var view = view
-            view.origin = nil
-            return view
-        }
-        switch self {
-        case .received(var deliveries):
-            for place in deliveries.indices { (deliveries[place].firstDelivered, deliveries[place].origin) = (0, nil) }
-            return .received(deliveries)
-        case .messages(let views): return .messages(views.map(older))
-        case .page(let views, let next): return .page(views.map(older), next: next)
-        case .message(let view): return .message(view.map(older))
-        default: return self
-        }
-    }
-
-    package var hasSettings: Bool {
-        switch self {
-        case .queue, .queues, .refused: true
-        default: false
-        }
-    }
-
-    /// The response as a node reads it that does not know rule set 8.
-    package var withoutPerKey: QueueResponse {
-        switch self {
-        case .queue(var view):
-            view?.settings.perKey = 0
-            return .queue(view)
-        case .queues(var views, let next):
-            for place in views.indices { views[place].settings.perKey = 0 }
-            return .queues(views, next: next)
-        case .refused(.exists(var settings)):
-            settings.perKey = 0
-            return .refused(.exists(settings))
-        default: return self
-        }
-    }
 }

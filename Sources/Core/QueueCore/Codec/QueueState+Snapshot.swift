@@ -6,14 +6,12 @@ package import SynclinePrimitives
 // names those that a snapshot needs beside it.
 
 extension QueueState {
-    /// Below rule set 6, version 1 is written, which lacks the additions. Version 2 lacks the retentions,
-    /// version 3 what rule set 8 has added, version 4 the marks of requeued messages, and version 5 their turns.
+    /// Version 1 lacks the additions, version 2 the retentions and what SQS needs, version 4 the marks of requeued
+    /// messages, and version 5 their turns. Only the last two are written, since 0.14.0 cannot read the newest.
     private static var formatVersion: UInt8 { 6 }
-    /// The last rule set of each earlier version.
-    private static let lastRules: [RuleSet] = [.fifth, .sixth, .seventh, .ninth, .tenth]
 
     package func encode(into writer: inout ByteWriter) {
-        writer.put(Byte(1 + UInt8(Self.lastRules.count { $0 < rules })), shard, Fixed(digest))
+        writer.put(Byte(rules.alternatesRetries ? Self.formatVersion : Self.formatVersion - 1), shard, Fixed(digest))
         writer.put(stamp, term, leaseFloor, turn, totals)
         writer.table(consumers)
         #if PLANTED_BUGS
@@ -28,16 +26,16 @@ extension QueueState {
         writer.table(deads)
         writer.table(waits)
         store.table.encode(into: &writer)
-        if rules >= .sixth { encodeAdditions(into: &writer) }
-        for slot in 0..<queues.end where rules >= .seventh && queues.contains(slot) {
+        encodeAdditions(into: &writer)
+        for slot in 0..<queues.end where queues.contains(slot) {
             writer.put(isPlanted("retentionNotInSnapshot") ? [] : queues[slot].retentions)
         }
-        if rules >= .eighth { encodeSQSAdditions(into: &writer) }
-        for slot in 0..<store.extras.end where rules >= .tenth && store.extras.contains(slot) {
+        encodeSQSAdditions(into: &writer)
+        for slot in 0..<store.extras.end where store.extras.contains(slot) {
             writer.put(store.extras[slot].isRequeued)
             writer.spill()
         }
-        for slot in 0..<queues.end where rules >= .eleventh && queues.contains(slot) {
+        for slot in 0..<queues.end where rules.alternatesRetries && queues.contains(slot) {
             for tenant in queues[slot].tenants { writer.varint(UInt64(tenant.backlogTurns)) }
             writer.spill()
         }
@@ -69,7 +67,7 @@ extension QueueState {
         applied: LogIndex = LogIndex(.max)
     ) throws(DecodingError) {
         let version = try reader.u8()
-        guard (1...Self.formatVersion).contains(version) else {
+        guard let writtenUnder = Self.rules(ofSnapshotVersion: version) else {
             throw .otherVersion(what: "queue snapshot", found: version, known: Self.formatVersion)
         }
         self.init(shard: ShardID(try reader.u16()), limits: limits, index: index)
@@ -113,7 +111,7 @@ extension QueueState {
         if version > 5 { try decodeTurns(&reader) }
         guard rebuild() else { throw .invalidValue(what: "queue snapshot: a name stands twice") }
         if let fault = inconsistency() { throw .invalidValue(what: "queue snapshot: \(fault)") }
-        if version < Self.formatVersion { rules = Self.lastRules[Int(version) - 1] }
+        if version < Self.formatVersion { rules = writtenUnder }
     }
 
     private func encodeAdditions(into writer: inout ByteWriter) {

@@ -341,22 +341,6 @@ extension QueueCommand {
         }
     }
 
-    /// The first rules that know the command.
-    package var rules: RuleSet {
-        switch self {
-        case .restoreLetters: .eleventh
-        case .aimTransfer: .eighth
-        case .receive(let receive) where receive.terms != nil: .eighth
-        case .redrive(let redrive) where redrive.terms != nil: .eighth
-        case .declare(_, let settings), .update(_, let settings): settings.perKey > 0 ? .eighth : .first
-        case .create(_, let settings, _) where settings.perKey > 0: .eighth
-        case .create, .amend, .provide, .transfer, .endTransfer: .sixth
-        case .settle(let settle) where settle.settlement.outlastsLease: .sixth
-        case .redrive(let redrive) where redrive.message != nil: .sixth
-        default: .first
-        }
-    }
-
     /// Whether the answer may be put off until there is a message.
     package var mayWait: Bool {
         if case .receive(let receive) = self { receive.waitMilliseconds > 0 } else { false }
@@ -381,16 +365,6 @@ extension QueueQuery {
         case .queue(let lane), .peek(let lane, _, _), .page(let lane, _, _, _), .message(let lane, _): lane
         case .described(let lane), .find(let lane, _), .transfer(let lane, _), .moveTasks(let lane): lane
         case .queues, .consumer: nil
-        }
-    }
-
-    /// The first rules whose nodes know the query.
-    package var rules: RuleSet {
-        switch self {
-        case .described, .find, .transfer: .sixth
-        case .moveTasks: .eighth
-        case .page: .second
-        case .queue, .queues, .peek, .message, .consumer: .first
         }
     }
 }

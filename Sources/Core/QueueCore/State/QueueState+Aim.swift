@@ -50,16 +50,6 @@ extension QueueState {
         queues[queue].redrive?.walk?.next = min(next, letter.id)
     }
 
-    /// Before rule set 8, dead letters made their own lanes. Each lane that may be such a one asks its queue, by an
-    /// empty transfer, and sends its letters to the first lane if it is unknown there.
-    package mutating func doubtUndeclaredLanes(_ context: ApplyContext) {
-        for (name, queue) in queueNames where queues[queue].isUndeclared && queues[queue].lane > 0 {
-            guard queues[queue].transfer == nil else { continue }
-            queues[queue].standing = .doubtful
-            beginTransfer([], of: queue, to: name, .deadLetters, context)
-        }
-    }
-
     func strayLetters(of queue: Slot, limit: Int) -> [Slot] {
         // Those that the first lane had no room for are in the state dead, and go first.
         let refused = queues[queue].deaths.prefix(limit).map(\.slot)

@@ -125,7 +125,7 @@ extension QueueState {
             return respond(.refused(.noConsumer(id)), context, into: &effects)
         }
         // A receive on a connection that has gone silent would take messages that nobody gets.
-        while rules >= .ninth, consumers[consumer].firstWait != noSlot {
+        while rules.endsWaitsOnResume, consumers[consumer].firstWait != noSlot {
             endWait(consumers[consumer].firstWait, .refused(.cancelled), into: &effects)
         }
         var kept: [UInt64] = []

@@ -121,7 +121,7 @@ extension QueueState {
         let ttl = queues[queue].settings.ttlMilliseconds
         store.extras[extra].expires = ttl > 0 ? stamp + ttl : 0
         // An amended retention would count from the publish.
-        if rules >= .eighth { store.extras[extra].lifetime = .own }
+        if rules.amendsRetention { store.extras[extra].lifetime = .own }
     }
 
     mutating func enterDead(_ id: UInt64) {
@@ -163,7 +163,8 @@ extension QueueState {
     }
 
     mutating func beginReviving(_ queue: Slot) {
-        queues[queue].isReviving = rules >= .eighth && queues[queue].depth.dead > 0 && !isPlanted("lettersStranded")
+        queues[queue].isReviving =
+            rules.revivesStrandedLetters && queues[queue].depth.dead > 0 && !isPlanted("lettersStranded")
     }
 
     /// Takes the latest first, since each goes to the front of its key. Returns the work done.

@@ -7,7 +7,7 @@ extension QueueState {
     /// Returns the message for which a new one with this id is a duplicate.
     func owner(ofDedupID id: Name, in queue: Slot, _ context: ApplyContext) -> MessageID? {
         guard let owner = queues[queue].dedup.find(id, at: servedTime(context)) else { return nil }
-        guard rules >= .eleventh, let position = store.table.find(owner.rawValue) else { return owner }
+        guard rules.freesDedupIDs, let position = store.table.find(owner.rawValue) else { return owner }
         // A purge is one step, and the sweep may not have come to this message.
         let record = store.table[position]
         return queues[Slot(record.queue)].isDoomed && home(of: record) == queues[queue].name ? nil : owner
@@ -15,7 +15,7 @@ extension QueueState {
 
     /// Is due before the message is removed.
     mutating func freeDedupID(of record: MessageRecord) {
-        guard rules >= .eleventh, let queue = queueIndex[home(of: record)] else { return }
+        guard rules.freesDedupIDs, let queue = queueIndex[home(of: record)] else { return }
         queues[queue].dedup.free(MessageID(rawValue: record.id))
     }
 

@@ -84,7 +84,7 @@ extension QueueState {
     }
 
     /// Whether the rules of a FIFO queue hold.
-    func keepsOrder(_ queue: Slot) -> Bool { queues[queue].isFIFO && rules >= .eighth }
+    func keepsOrder(_ queue: Slot) -> Bool { queues[queue].isFIFO && rules.keepsFIFOOrder }
 
     /// Gives a new message its first state. In a FIFO queue it waits for the delayed messages of its group.
     mutating func arrive(_ id: UInt64, in queue: Slot, due: UInt64) {
@@ -100,16 +100,6 @@ extension QueueState {
             if due > stamp { groupDelays[group] = due }
         }
         if due > stamp { enterDelayed(id, due: due) } else { enterReady(id, atFront: false) }
-    }
-
-    /// Makes new messages wait also for those that were delayed before rule set 8.
-    package mutating func noteGroupDelays() {
-        for (_, queue) in queueNames where queues[queue].isFIFO {
-            for node in queues[queue].delays.nodes where !isBlocker(node.slot) {
-                let extra = store.extras[node.slot]
-                if extra.group != noSlot { groupDelays[extra.group] = max(extra.due, groupDelays[extra.group] ?? 0) }
-            }
-        }
     }
 
     // MARK: A key's list

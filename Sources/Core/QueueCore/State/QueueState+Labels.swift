@@ -40,7 +40,7 @@ extension QueueState {
         if amendment.withoutLabels != .vacant {
             let hadTarget = queues[queue].settings.deadLetter != ""
             configure(queue, amendment.applied(to: queues[queue].settings), context, into: &effects)
-            if rules >= .eighth, amendment.ttlMilliseconds != nil { amendRetention(of: queue, context) }
+            if rules.amendsRetention, amendment.ttlMilliseconds != nil { amendRetention(of: queue, context) }
             if hadTarget, amendment.deadLetter == "" { beginReviving(queue) }
             mark(queue)
         }

@@ -141,7 +141,7 @@ extension QueueState {
         let extra = store.table[position].extra
         store.extras[extra].deliveries &+= 1
         store.extras[extra].delivered = context.stamp
-        if store.extras[extra].firstDelivered == 0, rules >= .sixth {
+        if store.extras[extra].firstDelivered == 0, rules.notesFirstDelivery {
             store.extras[extra].firstDelivered = context.stamp
         }
         store.extras[extra].due = due

@@ -51,7 +51,7 @@ extension QueueState {
                 queues[queue].totals.duplicates += UInt64(publish.messages.count)
                 totals.duplicates += UInt64(publish.messages.count)
                 dropBodies(publish, context, into: &effects)
-                respond(.published(result.published(marksRepetitions: rules >= .eleventh)), context, into: &effects)
+                respond(.published(result.published(marksRepetitions: rules.marksRepetitions)), context, into: &effects)
                 return nil
             case .stale: return .staleSequence
             case .unknown: break
@@ -235,14 +235,14 @@ extension QueueState {
         case .after(let milliseconds): due = context.stamp + UInt64(clamping: milliseconds)
         case .at(let stamp): due = stamp
         }
-        let isOwn = rules >= .eighth ? message.ttlMilliseconds > 0 : ttl != settings.ttlMilliseconds
+        let isOwn = rules.amendsRetention ? message.ttlMilliseconds > 0 : ttl != settings.ttlMilliseconds
         let hasKey = message.key.byteCount > 0
         let mayWait = due > context.stamp || hasKey && keepsOrder(queue) && queues[queue].delays.count > 0
-        let isRetained = !isOwn && !mayWait && mayRetain(in: queue) && (!hasKey || rules >= .eighth)
+        let isRetained = !isOwn && !mayWait && mayRetain(in: queue) && (!hasKey || rules.amendsRetention)
         if hasKey || !isRetained {
             let extra = makeExtra(id.rawValue)
             if ttl > 0, !isRetained { store.extras[extra].expires = context.stamp + ttl }
-            if rules >= .eighth { store.extras[extra].lifetime = isRetained ? .retained : isOwn ? .own : .queue }
+            if rules.amendsRetention { store.extras[extra].lifetime = isRetained ? .retained : isOwn ? .own : .queue }
             if hasKey { joinGroup(extra, message.key, in: queue) }
         }
         if isRetained { retain(id.rawValue..<id.rawValue + 1, in: queue) }

@@ -47,15 +47,7 @@ extension QueueState {
         queues[queue].nextTransfer = 0
         if queues[queue].standing == .stray { queues[queue].standing = .known }
         queues[queue].isUndeclared = false
-        if rules > .first { _ = deadLetterQueue(of: queue, context, into: &effects) }
-    }
-
-    /// The first rules did not tell a queue that was declared with defaults from one that nobody has declared. All of
-    /// them take one more declaration, so that it does not matter whether a cluster was complete when they were made.
-    package mutating func forgetPlainDeclarations() {
-        for queue in 0..<queues.end where queues.contains(queue) && queues[queue].settings.isPlain {
-            queues[queue].isUndeclared = true
-        }
+        if rules.knowsUndeclaredQueues { _ = deadLetterQueue(of: queue, context, into: &effects) }
     }
 
     /// One that nobody has declared. Nil when there are too many.
@@ -68,7 +60,7 @@ extension QueueState {
         var settings = QueueSettings()
         settings.lanes = lanes
         guard let queue = makeQueue(name, settings, context, into: &effects) else { return nil }
-        queues[queue].isUndeclared = rules > .first
+        queues[queue].isUndeclared = rules.knowsUndeclaredQueues
         return queue
     }
 

@@ -37,7 +37,7 @@ extension QueueState {
             }
         }
         // Whoever waits already goes first, unless a suspect holds them all up.
-        if canServe(queue), queues[queue].firstWait == noSlot || rules >= .tenth && nextWait(queue) == noSlot {
+        if canServe(queue), queues[queue].firstWait == noSlot || rules.isolatesSuspects && nextWait(queue) == noSlot {
             let deliveries = take(wait, context, into: &effects)
             if !deliveries.isEmpty || receive.waitMilliseconds == 0 {
                 return respond(.received(deliveries), context, into: &effects)
@@ -90,7 +90,9 @@ extension QueueState {
     /// who may not take the message are passed over, and `noSlot` says that all were.
     private mutating func nextWait(_ queue: Slot) -> Slot {
         let (first, last) = (queues[queue].firstWait, queues[queue].lastWait)
-        guard rules > .first, first != last || rules >= .tenth, let id = nextOffered(queue) else { return first }
+        guard rules.prefersLastReceive, first != last || rules.isolatesSuspects, let id = nextOffered(queue) else {
+            return first
+        }
         let extra = record(id).extra
         let isUnread =
             extra != noSlot && store.extras[extra].cause == .leaseExpired && store.extras[extra].failures % 2 == 1

@@ -33,7 +33,7 @@ extension QueueState {
     /// Whether a new message can have the queue's lifetime without an extra record.
     func mayRetain(in queue: Slot) -> Bool {
         queues[queue].settings.ttlMilliseconds == 0
-            || rules >= .seventh
+            || rules.sharesRetentions
                 && (queues[queue].retentions.count < Retention.limit || queues[queue].retentions.last?.isOpen == true)
     }
 

@@ -81,7 +81,7 @@ extension QueueState {
             return .done
         }
         if milliseconds == 0, record.state == .ready { return .done }
-        let takesAnyReceipt = rules >= .eleventh && !queues[queue].isFIFO && !isPlanted("earlierReceiptRefused")
+        let takesAnyReceipt = rules.takesEarlierReceipts && !queues[queue].isFIFO && !isPlanted("earlierReceiptRefused")
         guard extra.group == noSlot, record.state != .dead, number == extra.deliveries || takesAnyReceipt else {
             return .stale
         }
@@ -162,7 +162,7 @@ extension QueueState {
         guard !queues[queue].isDoomed else { return discard(id, into: &effects) }
         store.extras[extra].cause = cause
         store.extras[extra].isRequeued =
-            rules >= .tenth && store.extras[extra].receiver != .native && !isPlanted("failureKeepsPlace")
+            rules.requeuesFailures && store.extras[extra].receiver != .native && !isPlanted("failureKeepsPlace")
             && (cause.isFailure || store.extras[extra].isRequeued)
         let isSpared = mayBeInnocent && isSuspect(extra) && !isPlanted("neighboursDie")
         if cause.isFailure {

@@ -11,7 +11,7 @@ extension QueueState {
     /// A short lease runs out before its dead consumer's session does.
     private func wasLost(_ extra: Slot) -> Bool {
         let cause = store.extras[extra].cause
-        return rules >= .tenth
+        return rules.isolatesSuspects
             && (cause == .consumerExpired || cause == .leaseExpired && !store.extras[extra].isRequeued)
     }
 
@@ -24,7 +24,7 @@ extension QueueState {
 
     /// Is due when a delay ends, whose time has taken the place of what `noteLoss` noted.
     mutating func renewPatience(of extra: Slot) {
-        if rules >= .eleventh { noteLoss(of: extra, at: stamp) }
+        if rules.renewsPatienceAfterDelay { noteLoss(of: extra, at: stamp) }
     }
 
     /// Whether the message was lost with its consumer and has one attempt left. A queue that allows only one attempt
@@ -46,7 +46,7 @@ extension QueueState {
     /// The consumer's receives may have been passed over for a suspect's sake, also in other queues.
     mutating func reviewWaits(of consumer: Slot) {
         var wait = consumers[consumer].firstWait
-        while wait != noSlot, rules >= .tenth {
+        while wait != noSlot, rules.isolatesSuspects {
             mark(waits[wait].queue)
             wait = waits[wait].nextOfConsumer
         }

@@ -48,7 +48,7 @@ extension QueueState {
         }
     }
 
-    private func alternates(_ queue: Slot) -> Bool { rules >= .eleventh && !queues[queue].isFIFO }
+    private func alternates(_ queue: Slot) -> Bool { rules.alternatesRetries && !queues[queue].isFIFO }
 
     @inline(__always) func attemptKey(of wait: WaitRecord) -> AttemptTable.Key? {
         guard let id = wait.terms?.attempt, id.byteCount > 0 else { return nil }
@@ -65,7 +65,7 @@ extension QueueState {
         guard var attempt = attempts.take(key), attempt.expires > servedTime(context), !isPlanted("attemptIgnored"),
             attempt.messages.allSatisfy({ find(MessageID(rawValue: $0), in: wait.queue)?.state == .inFlight })
         else { return [] }
-        let kept = wait.terms?.isSQS == true || rules < .tenth ? wait.count : 0
+        let kept = wait.terms?.isSQS == true || !rules.recallsReceives ? wait.count : 0
         while attempt.messages.count > kept {
             comeBack(attempt.messages.removeLast(), .notResumed, context, into: &effects)
         }

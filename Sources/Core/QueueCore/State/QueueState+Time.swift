@@ -56,7 +56,7 @@ extension QueueState {
         used += expireRetained(in: queue, quota: quota - used, into: &effects)
         var report = RedriveJob(redrive: Redrive(queue: ""), examine: 0, left: 0, began: 0)
         used += stepRedrive(queue, quota - used, &report, context, into: &effects)
-        if rules >= .seventh {
+        if rules.prunesDedupIDs {
             used += queues[queue].dedup.prune(at: servedTime(context), limit: max(0, quota - used))
         }
         return used
@@ -86,7 +86,7 @@ extension QueueState {
         for retention in queues[queue].retentions { due = min(due, retention.due) }
         if let amended = queues[queue].amendedRetention, amended.isOpen { due = min(due, amended.due) }
         if queues[queue].isReviving, queues[queue].transfer == nil { due = 0 }
-        if rules >= .seventh, let expiry = queues[queue].dedup.firstExpiry {
+        if rules.prunesDedupIDs, let expiry = queues[queue].dedup.firstExpiry {
             due = min(due, expiry + origins.paused + QueueLimits.dedupSlackMilliseconds)
         }
         if let job = queues[queue].redrive, queues[queue].transfer == nil { due = min(due, job.nextDue) }

@@ -10,7 +10,7 @@ extension QueueState {
         }
         var target = queueIndex[transfer.publish.queue]
         // Only a queue's first lane says which others there are, so one that is made here must stand alone.
-        let makesAnyLane = rules < .eighth || isPlanted("unknownLaneMade")
+        let makesAnyLane = !rules.aimsTransfers || isPlanted("unknownLaneMade")
         if target == nil, transfer.publish.declares, makesAnyLane || LaneMap.parse(transfer.publish.queue)?.lane == 0 {
             target = makeUndeclaredQueue(
                 transfer.publish.queue,
@@ -69,7 +69,7 @@ extension QueueState {
         guard transfer.items.count == transfer.publish.messages.count,
             (1...UInt64(QueueLimits.lanes)).contains(transfer.publish.lanes)
         else { return .invalid("a transfer must describe each of its messages and the lanes of its source") }
-        return validate(.publish(transfer.publish), by: .sixth)
+        return validate(.publish(transfer.publish), by: .newest)
     }
 
     // MARK: Origins

@@ -6,7 +6,7 @@ extension QueueState {
     /// Whether messages pass between two lanes within one entry. Lanes that share a shard only by chance do not count,
     /// so that no behaviour depends on a hash.
     func isBeside(_ queue: Slot, _ other: Name) -> Bool {
-        rules < .sixth || LaneMap.placementKey(of: queues[queue].name) == LaneMap.placementKey(of: other)
+        !rules.transfersLetters || LaneMap.placementKey(of: queues[queue].name) == LaneMap.placementKey(of: other)
     }
 
     /// Whether the message of an extra record is part of a transfer.
@@ -47,7 +47,7 @@ extension QueueState {
         _ context: ApplyContext
     ) -> Int {
         var transfer = OutgoingTransfer(target: target, ticket: context.index, purpose: purpose)
-        if rules < .eighth || LaneMap.parse(target)?.lane == 0 && !LaneMap.isFIFO(target)
+        if !rules.aimsTransfers || LaneMap.parse(target)?.lane == 0 && !LaneMap.isFIFO(target)
             || isPlanted("unknownLaneMade")
         {
             transfer.aim = target

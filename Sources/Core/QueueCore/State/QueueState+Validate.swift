@@ -86,7 +86,7 @@ extension QueueState {
 
     @inline(__always)
     private func check(bodyBytes: Int, by rules: RuleSet) -> QueueError? {
-        guard bodyBytes > 0 || rules > .first else { return .emptyBody }
+        guard bodyBytes > 0 || rules.allowsEmptyBodies else { return .emptyBody }
         return bodyBytes <= limits.bodyBytes ? nil : .tooLarge(limit: UInt64(limits.bodyBytes))
     }
 

@@ -32,7 +32,7 @@ package struct QueueState: Sendable {
     package let shard: ShardID
     /// By which commands are applied. Its owner keeps it in the log and in snapshots.
     package var rules = RuleSet.newest {
-        didSet { if rules >= .seventh { reuseLowestSlotsFirst() } }
+        didSet { if rules.reusesLowestSlots { reuseLowestSlotsFirst() } }
     }
 
     var store: MessageStore

@@ -87,7 +87,7 @@ package struct FailoverWatch: Sendable {
         if case .cache(.naming(let newer, let version)) = response {
             naming = newer
             answeredVersion = version
-        } else if naming == nil, response == .cache(.done) || response.awaitsUpgrade {
+        } else if naming == nil, response == .cache(.done) {
             naming = .vacant
         }
     }

@@ -61,8 +61,8 @@ package struct HealthWatch: Sendable {
     package private(set) var hindrance: Hindrance?
     package private(set) var report = HealthReport()
     private let node: NodeID
-    /// All peers with a link. An older program has no report, and is sent none.
-    private var peers = OrderedMap<NodeID, (isListening: Bool, isInformed: Bool)>()
+    /// All peers with a link, and whether each has been sent `report`.
+    private var peers = OrderedMap<NodeID, Bool>()
     private var reports = OrderedMap<NodeID, HealthReport>()
     /// A peer that only others reach. Finding it takes a step for each link in the cluster, so it waits for a change.
     private var missing: NodeID?
@@ -77,8 +77,8 @@ package struct HealthWatch: Sendable {
 
     package init(node: NodeID) { self.node = node }
 
-    package mutating func connected(_ peer: NodeID, version: UInt16) {
-        peers[peer] = (version >= PeerFeature.healthReports.version, false)
+    package mutating func connected(_ peer: NodeID) {
+        peers[peer] = false
         isChanged = true
     }
 
@@ -109,8 +109,8 @@ package struct HealthWatch: Sendable {
         let recent = delays.suffix(2).min() ?? 0
         if recent * Self.slowFactor >= Self.slowMilliseconds { next.delay = 1 << (63 - recent.leadingZeroBitCount) }
         let isNews = exchange(&report, with: next) != next
-        let uninformed = peers.filter { $0.value.isListening && (isNews || !$0.value.isInformed) }.map(\.key)
-        for peer in uninformed { peers.modify(peer) { $0.isInformed = true } }
+        let uninformed = peers.filter { isNews || !$0.value }.map(\.key)
+        for peer in uninformed { peers[peer] = true }
         return uninformed
     }
 

@@ -157,9 +157,7 @@ package struct LinkWatch: Sendable {
 
     package func roundTrip(to peer: NodeID) -> Interval? { links[peer]?.lasting }
 
-    package mutating func connected(_ peer: NodeID, version: UInt16) {
-        links[peer] = version >= PeerFeature.pulses.version ? Link() : nil
-    }
+    package mutating func connected(_ peer: NodeID) { links[peer] = Link() }
 
     package mutating func disconnected(_ peer: NodeID) { links[peer] = nil }
 

@@ -10,7 +10,7 @@ extension Replica {
     package mutating func hold(until end: Instant, now: Instant, into effects: inout ReplicaEffects) -> SnapshotJob? {
         guard isLeading else { return nil }
         drive(.holdCommit(until: end), now, &effects)
-        return snapshotJob(of: state.withoutHistory)
+        return snapshotJob(of: state.raisedForBackup(in: raft.term).withoutHistory)
     }
 
     /// Ends the hold. Returns a ticket for `isConfirmed`, or nil if the copy has been overtaken.
@@ -39,6 +39,6 @@ extension Replica {
             do { _ = try copy.apply(entry, into: &effects) } catch { return nil }
             effects.removeAll()
         }
-        return snapshotJob(of: copy)
+        return snapshotJob(of: copy.raisedForBackup(in: raft.term))
     }
 }

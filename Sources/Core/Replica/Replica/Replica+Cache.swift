@@ -16,8 +16,6 @@ extension Replica {
             room: storeRoom,
             awaitsDisk: awaitsDiskUntil != nil,
             maxDirtyBytes: configuration.maxDirtyCacheBytes,
-            sharesEntries: nextRules >= .fourth,
-            knowsEviction: nextRules >= .fifth,
             hasPeers: !raft.isOnlyVoter,
             index: state.cache.version(at: state.applied).index
         )
@@ -129,9 +127,6 @@ extension Replica {
             place(leadership.homeEffects.proposals[placed - 1], now, &effects)
         }
         for (member, notice) in leadership.homeEffects.send {
-            // The node may have come back as an older program since it asked.
-            if case .setsDone = notice, !peerVersions.maySupport(.sharedSets, at: member.node) { continue }
-            if case .changes = notice, !peerVersions.maySupport(.changeFeeds, at: member.node) { continue }
             effects.cacheNotices.append(CacheNoticeEnvelope(to: member, epoch: leadership.home.epoch, notice: notice))
         }
         for member in leadership.homeEffects.suspects { effects.suspects.append(member) }
@@ -238,7 +233,6 @@ extension Replica {
         _ now: Instant,
         _ effects: inout ReplicaEffects
     ) -> CacheInformation {
-        guard state.rules >= .ninth else { return .done }
         if state.cache.view.contains(member), state.cache.naming.candidates.contains(member) != isCandidate {
             proposeInternal(.cache(.stand(member, isCandidate: isCandidate)), now, &effects)
         }

@@ -25,8 +25,8 @@ struct PlacementState: Sendable {
     /// The driver rests until this entry has been applied, because it must not plan from a map that is about to change.
     var awaited = LogIndex.zero
     var nextStep = Instant.zero
-    /// Each of these peers has been connected in a version that knows feature level 2 since then.
-    var upgradedSince = LookupTable<NodeID, Instant>()
+    /// The peers that have a link. Only the system shard keeps them.
+    var linked: [NodeID] = []
 }
 
 /// Every replica follows the map, and the system shard's leader begins it and runs the placement driver.
@@ -53,15 +53,10 @@ extension Replica {
         return report
     }
 
-    /// Returns for how long feature level 2 is still put off if nothing happens, or nil while a member has not been
-    /// upgraded.
-    package func upgradeWait(now: Instant) -> Interval? {
-        var wait = Interval.zero
-        for node in configuration.firstMap?.nodes ?? [] where mayBeOlder(node.id) {
-            guard let since = placementState.upgradedSince[node.id] else { return nil }
-            wait = max(wait, configuration.upgradeDelay - now.since(since))
-        }
-        return wait
+    /// The founders for which a forming cluster waits. A restored one cannot have a rival, and waits for none.
+    private var missingFounders: [ClusterNode] {
+        guard let first = configuration.firstMap, !first.isFormed, !configuration.isRestored else { return [] }
+        return first.nodes.filter { $0.id != configuration.raft.id && !placementState.linked.contains($0.id) }
     }
 
     mutating func cluster(_ input: ClusterInput, _ now: Instant, _ effects: inout ReplicaEffects) {
@@ -83,16 +78,10 @@ extension Replica {
         }
     }
 
-    /// - Parameter version: nil when the link is gone.
-    mutating func noteLink(to node: NodeID, version: UInt16?, _ now: Instant) {
+    mutating func noteLink(to node: NodeID, isUp: Bool) {
         guard shard == .system else { return }
-        placementState.upgradedSince[node] = version ?? 0 >= PeerFeature.growth.version ? now : nil
-        #if PLANTED_BUGS
-            if configuration.limits.plantedBug == .earlyLevel, version != nil {
-                placementState.upgradedSince[node] = now
-            }
-        #endif
-        if version == nil { placementState.driver?.lost(node) }
+        placementState.linked.removeAll { $0 == node }
+        if isUp { placementState.linked.append(node) } else { placementState.driver?.lost(node) }
     }
 
     /// Runs on each tick of a leader.
@@ -109,8 +98,8 @@ extension Replica {
             commands = driver.step(map, stamp: clock.stamp(at: now), hasLease: { view.member($0) != nil }, now: now)
             effects.uninformed += driver.uninformed(of: map, now: now)
             placementState.driver = driver
-        } else if let first = configuration.firstMap, first.canGrow || upgradeWait(now: now) == .zero {
-            let begun = withKnownLevels(first).begun()
+        } else if let first = configuration.firstMap, missingFounders.isEmpty {
+            let begun = first.begun()
             commands = [.begin(begun)] + (configuration.firstKeyShards.map(begun.firstLayout) ?? [])
         }
         for command in commands where proposeInternal(.cluster(command), now, &effects) {
@@ -127,10 +116,8 @@ extension Replica {
             refusal = refusalWithRedis(command) ?? driver.vet(&command, map, now: now)
         } else if case .finishUpgrade(let without) = command, let first = configuration.firstMap {
             refusal = finishUpgrade(&command, first, without: without)
-        } else if configuration.firstMap?.canGrow == true
-            || (configuration.upgradeDelay == .zero && upgradeWait(now: now) != nil)
-        {
-            // Feature level 2 is about to begin.
+        } else if configuration.firstMap != nil, missingFounders.isEmpty {
+            // The cluster is about to form.
             return .notLeader(hint: nil)
         } else {
             refusal = ClusterState.notBegun
@@ -146,33 +133,15 @@ extension Replica {
     private func finishUpgrade(_ command: inout ClusterCommand, _ first: ClusterMap, without: [NodeID])
         -> ClusterAnswer?
     {
-        var map = withKnownLevels(first)
-        for (place, node) in first.nodes.enumerated() where node.id != configuration.raft.id {
-            guard placementState.upgradedSince[node.id] == nil else { continue }
+        var map = first
+        for (place, node) in first.nodes.enumerated() where missingFounders.contains(node) {
             guard without.contains(node.id) else {
-                return .refused(
-                    .upgradeFirst,
-                    reason: "\(node.name) is away or runs an older program; upgrade it, or give it up with "
-                        + "--without \(node.name)"
-                )
+                let reason = "\(node.name) is away; start it, or give it up with --without \(node.name)"
+                return .refused(.upgradeFirst, reason: reason)
             }
             map.nodes[place].state = .down
         }
         command = .begin(map.begun())
         return nil
-    }
-
-    private func mayBeOlder(_ node: NodeID) -> Bool {
-        node != configuration.raft.id && (!configuration.isRestored || peerVersions[node] != nil)
-    }
-
-    /// At feature level 1 no node has registered, so only the versions of the links tell what the others understand.
-    private func withKnownLevels(_ first: ClusterMap) -> ClusterMap {
-        guard !first.canGrow else { return first }
-        var map = first
-        for (place, node) in first.nodes.enumerated() where mayBeOlder(node.id) {
-            map.nodes[place].registration.level = ClusterMap.level(ofPeerVersion: peerVersions[node.id] ?? 0)
-        }
-        return map
     }
 }

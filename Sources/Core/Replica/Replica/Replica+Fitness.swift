@@ -46,19 +46,14 @@ extension Replica {
         drive(.reluctance(max(own, fitness.hindrance)), now, &effects)
     }
 
-    /// An older program would close the link on a reason that it does not know.
-    mutating func hideReluctanceFromOlderPeers() {
+    /// 0.14.0 would close the link on a reason that it does not know.
+    mutating func hideFullDiskFromPreviousRelease() {
         func hide(in envelopes: inout [Envelope], versions: PeerVersions) {
-            for place in envelopes.indices where !versions.supports(.roomReports, at: envelopes[place].to) {
-                guard case .heartbeatReply(var reply) = envelopes[place].message else { continue }
-                if !versions.supports(.reluctanceReasons, at: envelopes[place].to) {
-                    reply.reluctance = min(reply.reluctance, .asked)
-                } else if reply.reluctance == .diskFull
-                    || reply.reluctance == .outOfMemory
-                        && !versions.supports(.memoryReluctance, at: envelopes[place].to)
-                {
-                    reply.reluctance = .full
+            for place in envelopes.indices where !versions.isUpgraded(envelopes[place].to) {
+                guard case .heartbeatReply(var reply) = envelopes[place].message, reply.reluctance == .diskFull else {
+                    continue
                 }
+                reply.reluctance = .full
                 envelopes[place].message = .heartbeatReply(reply)
             }
         }

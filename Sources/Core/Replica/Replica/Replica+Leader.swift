@@ -62,29 +62,22 @@ extension Replica {
     }
 
     /// By which a command that is appended now will be applied.
-    var nextRules: RuleSet { max(state.rules, leadership.proposedRules ?? .first) }
+    var nextRules: RuleSet { max(state.rules, leadership.proposedRules ?? state.rules) }
 
-    /// Before anything else that this leader appends, if it can be: what the new rules allow is then allowed at once.
+    /// Whether the leader knows the time, and has left the rules of older releases behind.
+    var mayPropose: Bool { time.isSettled && nextRules >= .previous }
+
+    /// Runs before the leader proposes anything else but the time. No older program has a link, so only the newest
+    /// rules wait for the other replicas.
     mutating func raiseRules(_ now: Instant, _ effects: inout ReplicaEffects) {
         // A pause counts from the entry before its own, so no other may carry the time after the outage first.
-        guard time.isSettled, time.pause ?? 0 == 0, nextRules < configuration.newestRules,
-            let rules = RuleSet.allCases.reversed().first(where: {
-                $0 <= configuration.newestRules && allSupport(.rules($0))
-            }),
-            rules > nextRules, proposeInternal(.rules(rules), now, &effects)
-        else { return }
-        leadership.proposedRules = rules
+        guard time.isSettled, time.pause ?? 0 == 0, nextRules < .newest else { return }
+        let areUpgraded = raft.membership.members.allSatisfy { isUpgraded($0.node) }
+        let rules: RuleSet = areUpgraded || isPlanted("earlyRules") ? .newest : .previous
+        if rules > nextRules, proposeInternal(.rules(rules), now, &effects) { leadership.proposedRules = rules }
     }
 
-    /// Whether every replica's node supports the feature. At feature level 2, even those that are away support growth.
-    func allSupport(_ feature: PeerFeature) -> Bool {
-        (placementState.goal != nil && feature.version <= PeerFeature.growth.version)
-            || raft.membership.members.allSatisfy { supports(feature, at: $0.node) }
-    }
-
-    func supports(_ feature: PeerFeature, at node: NodeID) -> Bool {
-        node == configuration.raft.id || peerVersions.supports(feature, at: node)
-    }
+    func isUpgraded(_ node: NodeID) -> Bool { node == configuration.raft.id || peerVersions.isUpgraded(node) }
 
     /// Once in each leadership, until one is applied: a second one changes nothing.
     private mutating func proposePlacement(_ now: Instant, _ effects: inout ReplicaEffects) {

@@ -8,9 +8,7 @@ extension Replica {
     /// It does not wait until leadership is confirmed, because the member may be paused for want of a long lease.
     mutating func record(_ choice: LeaseChoice, of member: CacheMember, _ now: Instant, _ effects: inout ReplicaEffects)
     {
-        guard state.rules >= .tenth, state.cache.leaseChoices.isNew(choice, of: member, in: state.cache.view) else {
-            return
-        }
+        guard state.cache.leaseChoices.isNew(choice, of: member, in: state.cache.view) else { return }
         proposeInternal(.cache(.choose(member, choice)), now, &effects)
     }
 

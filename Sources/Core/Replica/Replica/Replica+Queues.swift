@@ -21,13 +21,8 @@ extension Replica {
         case .queue(let response):
             var found = withBodies(response)
             if let first = response.firstStamp {
-                if supports(.rules(.second), at: node) { found.answer.calendar = state.calendar.part(from: first) }
-                if !supports(.rules(.sixth), at: node) {
-                    found.answer.response = found.answer.response.withoutHistories
-                }
-            } else if response.hasSettings, !supports(.rules(.eighth), at: node) {
-                found.answer.response = response.withoutPerKey
-            } else if let older = response.withoutRepetitions, !supports(.rules(.eleventh), at: node) {
+                found.answer.calendar = state.calendar.part(from: first)
+            } else if let older = response.withoutRepetitions, !isUpgraded(node) {
                 found.answer.response = older
             }
             reply(found, id, to: node, &effects)

@@ -27,8 +27,8 @@ extension Replica {
             reply(.notLeader(hint: raft.leader), routed.id, to: from, &effects)
             return
         }
-        // A change needs a stamp, and the router asks again in a moment.
-        guard time.isSettled || !routed.request.isMutation else {
+        // The router asks again in a moment.
+        guard mayPropose || !routed.request.isMutation else {
             return reply(.notLeader(hint: nil), routed.id, to: from, &effects)
         }
         if case .commit(let request) = routed.request {
@@ -89,15 +89,11 @@ extension Replica {
             placementState.awaited = raft.lastIndex
             return
         }
-        if nextRules < .newest, let reason = lackOfRules(for: command) {
-            return refuse(routed, to: from, reason, &effects)
+        if case .queue(.restoreLetters) = command, nextRules < .newest {
+            return refuse(routed, to: from, Self.lettersAwaitUpgrade, &effects)
         }
         if let refusal = state.validate(command, by: nextRules) {
             return reply(refusal, routed.id, to: from, &effects)
-        }
-        if case .access(let change) = command, refusalAsFirst(change) != nil {
-            // The refusal rests on there being no principal, which only a confirmed leader knows.
-            return read(.request(routed.request, routed.id, from: from), .readIndex, now, &effects)
         }
         if let shortage, refuses(command, for: shortage) {
             return refuse(routed, to: from, for: shortage, &effects)
@@ -120,20 +116,9 @@ extension Replica {
         }
     }
 
-    private mutating func lackOfRules(for command: ShardCommand) -> String? {
-        switch command {
-        case .queue(.restoreLetters) where nextRules < .eleventh:
-            "the shard takes restored dead letters once all its nodes are upgraded"
-        case .queue(let change) where change.rules > nextRules:
-            nextRules < .sixth ? Self.olderRules : Response.beforeEighthRules
-        case .cache(.slot) where nextRules < .tenth: "the shard takes keys once all its nodes are upgraded"
-        default: nil
-        }
-    }
-
     private static let maxScratch = 64 << 10
     private static let full = "too many requests are waiting for this shard"
-    private static let olderRules = "the shard takes this request after the upgrade of all its nodes to 0.7.0"
+    static let lettersAwaitUpgrade = "the shard takes restored dead letters once all its nodes are upgraded"
     static let crowded = "too many bytes wait to be committed"
 
     static func refusal(for shortage: Shortage) -> String {
@@ -159,9 +144,6 @@ extension Replica {
         _ effects: inout ReplicaEffects
     ) {
         switch routed.request {
-        // SQS begins with this query, and must not hand out what it could not delete.
-        case .queueQuery(.described, _) where isLeading && nextRules < .sixth:
-            refuse(routed, to: from, Self.olderRules, &effects)
         case .lockQuery(_, let mode), .queueQuery(_, let mode):
             read(.request(routed.request, routed.id, from: from), mode, now, &effects)
         case .renew, .renewConsumer, .accessTable:
@@ -193,7 +175,7 @@ extension Replica {
         envelope.encode(encoded, into: &scratch)
         let payload = scratch.bytes.withUnsafeBufferPointer { Array($0) }
         if scratch.bytes.capacity <= Self.maxScratch { scratch.bytes.clear() } else { scratch = ByteWriter() }
-        let result = append(payload, now, &effects)
+        let result = append(payload, mayPrecedeRules: envelope.command.mayPrecedeRules, now, &effects)
         guard case .appended(let index, let term) = result else { return result }
         if case .cache(.commit(.finish(let id, _))) = envelope.command { leadership.home.noteFinishing(id) }
         var size = payload.count
@@ -208,9 +190,11 @@ extension Replica {
 
     mutating func append(
         _ payload: [UInt8],
+        mayPrecedeRules: Bool = false,
         _ now: Instant,
         _ effects: inout ReplicaEffects
     ) -> ProposalResult {
+        guard mayPrecedeRules || nextRules >= .previous else { return .notLeader(hint: nil) }
         raft.step(.propose(payload: payload), now: now, into: &raftEffects)
         guard let result = raftEffects.proposal else { invariantFailure("a proposal was left unanswered") }
         raftEffects.proposal = nil
@@ -260,13 +244,10 @@ extension Replica {
         case .request(.cache(let query), let id, let from): answer(query, id, from: from, now, &effects)
         case .request(.accessTable(let known), let id, let from):
             reply(.answer(.access(state.access.table(newerThan: known))), id, to: from, &effects)
-        case .request(.access(let command), let id, let from):
-            // If the reason has gone meanwhile, the router sends the command again.
-            let refusal = refusalAsFirst(command).map { RoutedReply.answer(.access(.refused($0))) }
-            reply(refusal ?? .notLeader(hint: nil), id, to: from, &effects)
         case .request(.commit(.confirm), let id, let from):
             reply(.answer(.cache(.commit(.confirmed))), id, to: from, &effects)
-        case .request(.lock, _, _), .request(.queue, _, _), .request(.cluster, _, _), .request(.commit, _, _):
+        case .request(.lock, _, _), .request(.queue, _, _), .request(.access, _, _), .request(.cluster, _, _),
+            .request(.commit, _, _):
             invariantFailure("a change was taken for a read")
         case .confirmCopy(let ticket): leadership.confirmedTicket = max(leadership.confirmedTicket, ticket)
         case .confirmHome(let ticket): homeIsConfirmed(ticket, now, &effects)
@@ -341,19 +322,5 @@ extension Replica {
     /// whole replica around it.
     mutating func reply(_ reply: RoutedReply, _ id: RequestID, to node: NodeID, _ effects: inout ReplicaEffects) {
         effects.replies.append(ReplyEnvelope(to: node, id: id, reply: reply))
-    }
-}
-
-extension Response {
-    static let beforeEighthRules = "the shard takes this request after the upgrade of all its nodes to 0.10.0"
-    static let olderLeader = "the shard's leader runs an older version, which does not know the request"
-
-    /// Whether nothing was done because an upgrade is under way, so that the request may be sent in an older form.
-    package var awaitsUpgrade: Bool {
-        if case .busy(let reason) = self {
-            reason == Self.beforeEighthRules || reason == Self.olderLeader
-        } else {
-            false
-        }
     }
 }

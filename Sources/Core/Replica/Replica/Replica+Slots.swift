@@ -7,7 +7,7 @@ import SynclineRaftCore
 extension Replica {
     /// Runs on each tick of a leader, and at the end of each turn.
     mutating func moveSlot(_ now: Instant, _ effects: inout ReplicaEffects) {
-        guard leadership.home.isMovingSlot, isLeading, state.rules >= .tenth, time.isSettled else { return }
+        guard leadership.home.isMovingSlot, isLeading, mayPropose else { return }
         leadership.home.moveSlot(of: state.cache, homeContext(now), into: &leadership.homeEffects)
         emitHome(now, &effects)
         serveTransactions(now, &effects)
@@ -23,7 +23,7 @@ extension Replica {
     /// A closed range cannot be opened again, so a source asks first whether this shard would take it at once.
     mutating func readiness(for slot: Int, _ now: Instant) -> SlotAnswer {
         let isReady =
-            state.rules >= .tenth && shortage == nil && state.cache.slots?.leaving?.slot != slot
+            shortage == nil && state.cache.slots?.leaving?.slot != slot
             && !leadership.home.hasLargeTransaction(homeContext(now))
         return isReady ? .ready : .later
     }

@@ -163,7 +163,7 @@ package struct Replica: Sendable {
 
     private mutating func connected(to node: NodeID, version: UInt16, _ now: Instant, _ effects: inout ReplicaEffects) {
         peerVersions[node] = version
-        noteLink(to: node, version: version, now)
+        noteLink(to: node, isUp: true)
         leadership.home.connectionChanged(node, isUp: true)
         drive(.peerConnected(node), now, &effects)
         raiseRules(now, &effects)
@@ -175,7 +175,7 @@ package struct Replica: Sendable {
     private mutating func disconnected(from node: NodeID, _ now: Instant, _ effects: inout ReplicaEffects) {
         forgetReports(of: node)
         orphan(leadership.callers.requests(of: node), now)
-        noteLink(to: node, version: nil, now)
+        noteLink(to: node, isUp: false)
         leadership.home.connectionChanged(node, isUp: false)
         drive(.peerDisconnected(node), now, &effects)
     }
@@ -200,7 +200,7 @@ package struct Replica: Sendable {
     }
 
     private mutating func absorb(_ now: Instant, _ effects: inout ReplicaEffects) {
-        if raft.reluctance > .asked { hideReluctanceFromOlderPeers() }
+        if raft.reluctance > .asked { hideFullDiskFromPreviousRelease() }
         effects.persist.take(from: &raftEffects.persist)
         if let mark = raftEffects.persistMark { effects.persistMark = mark }
         effects.sendNow.take(from: &raftEffects.sendNow)

@@ -26,17 +26,12 @@ package struct ReplicaConfiguration: Sendable {
     package var cacheLease = Interval.milliseconds(2_500)
     /// For the system shard: the table that its leader puts into the log when there is none yet.
     package var proposedPlacement: PlacementTable?
-    /// The system shard's leader begins feature level 2 with this map. It does so at once if the map is of feature
-    /// level 2 already, and otherwise when every member has spoken a version that knows it for `upgradeDelay` without a
-    /// break.
+    /// The system shard's leader logs this map as soon as it has links to all founders, or at once if that has formed.
     package var firstMap: ClusterMap?
-    package var upgradeDelay: Interval = .milliseconds(600_000)
     /// The `key-shards` with which `firstMap` begins, or nil if the keys are to stay where they are.
     package var firstKeyShards: Int?
-    /// Whether the cluster has just been restored. One program has done that, so absent members are not waited for.
+    /// Whether the cluster has just been restored.
     package var isRestored = false
-    /// The newest rules to which a leader raises its shard.
-    package var newestRules: RuleSet = .newest
     package var driver: PlacementDriver.Timing = PlacementDriver.Timing()
     /// Every so many entries the replicas compare their state.
     package var digestInterval: UInt64 = 256

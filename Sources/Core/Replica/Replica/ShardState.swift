@@ -20,7 +20,7 @@ package struct ShardState: Sendable {
     package private(set) var cluster = ClusterState()
     package private(set) var requests = RequestTable()
     /// By which the next entry is applied.
-    package private(set) var rules = RuleSet.first { didSet { followRules() } }
+    package private(set) var rules = RuleSet.firstRelease { didSet { followRules() } }
     package private(set) var calendar = ClusterCalendar()
     /// The calendar's last mark is a `ClockEntry` that a majority agreed on.
     private(set) var isDateAgreed = false
@@ -48,7 +48,7 @@ package struct ShardState: Sendable {
     private mutating func followRules() {
         queues.rules = rules
         cache.follow(rules)
-        if rules >= .seventh { locks.reuseLowestSlotsFirst() }
+        if rules.reusesLowestSlots { locks.reuseLowestSlotsFirst() }
     }
 
     /// A hash of everything applied so far; equal on all replicas at the same index.
@@ -170,14 +170,11 @@ package struct ShardState: Sendable {
     }
 
     private mutating func raise(to newer: RuleSet, _ context: ApplyContext) {
-        if rules == .first, newer > rules { queues.forgetPlainDeclarations() }
-        if rules < .fourth, newer >= .fourth {
+        if !rules.remembersReplacedValues, newer.remembersReplacedValues {
             cache.beginHistory(after: applied, hasGap: !cache.transactions.isUnused)
         }
-        if rules < .eighth, newer >= .eighth { queues.noteGroupDelays() }
-        let mayHaveStrayLanes = rules >= .sixth && rules < .eighth && newer >= .eighth
+        queues.raise(to: newer, context)
         rules = max(rules, newer)
-        if mayHaveStrayLanes { queues.doubtUndeclaredLanes(context) }
     }
 
     private mutating func note(_ entry: ClockEntry, after before: UInt64) {
@@ -211,10 +208,7 @@ package struct ShardState: Sendable {
     package mutating func validate(_ command: ShardCommand, by rules: RuleSet) -> ShardAnswer? {
         switch command {
         case .lock(let command): locks.validate(command).map { .lock(.refused($0)) }
-        case .queue(let command):
-            (queues.validate(command, by: rules) ?? (rules < .sixth ? QueuePlacement.refusal(of: command) : nil)).map {
-                .queue(.refused($0))
-            }
+        case .queue(let command): queues.validate(command, by: rules).map { .queue(.refused($0)) }
         case .access(let command): AccessState.validate(command).map { .access(.refused($0)) }
         case .cache, .placement, .rules, .date, .clock, .cluster: nil
         }
@@ -236,6 +230,13 @@ package struct ShardState: Sendable {
         requests = RequestTable()
         placement = nil
         cluster = ClusterState()
+    }
+
+    /// A copy that can be encoded, which the state of an older release cannot.
+    func raisedForBackup(in term: Term) -> ShardState {
+        var copy = self
+        copy.raise(to: .previous, ApplyContext(index: applied, term: term, stamp: stamp, request: .internal))
+        return copy
     }
 
     /// A copy without the values that transactions have replaced, which a backup of one moment does not need.
@@ -269,18 +270,6 @@ package struct ShardState: Sendable {
 
 extension ShardState {
     private static let version: UInt8 = 8
-    /// A shard below rule set 4 writes at most this version.
-    private static let clockVersion: UInt8 = 7
-    /// A shard below rule set 3 writes at most this version.
-    private static let commitVersion: UInt8 = 6
-    /// A shard that has never seen a transaction writes at most this version, which nodes of feature level 2 read.
-    private static let mapVersion: UInt8 = 5
-    /// A shard without a cluster map writes at most this version, which nodes of feature level 1 read.
-    private static let accessVersion: UInt8 = 4
-    /// A shard that never had a principal writes this version, which nodes without tokens read.
-    private static let rulesVersion: UInt8 = 3
-    /// Without the rules, which are the first ones, and the calendar: what nodes that know no others read.
-    private static let plainVersion: UInt8 = 2
 
     package func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 4096)
@@ -289,27 +278,18 @@ extension ShardState {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        let older = !access.isUnused ? Self.accessVersion : rules == .first ? Self.plainVersion : Self.rulesVersion
-        let byLevel = !cache.transactions.isUnused ? Self.commitVersion : cluster.map == nil ? older : Self.mapVersion
-        let version = rules >= .fourth ? Self.version : rules == .third ? Self.clockVersion : byLevel
-        writer.u8(version)
+        invariant(rules >= .previous, "the state of an older release is only read")
+        writer.u8(Self.version)
         writer.put(stamp, applied, Fixed(history))
         requests.encode(into: &writer)
         locks.encode(into: &writer)
         queues.encode(into: &writer)
         cache.encode(into: &writer)
-        writer.put(placement)
-        if version >= Self.rulesVersion { writer.put(rules, calendar) }
-        if version == Self.accessVersion { writer.put(access) }
-        if version >= Self.mapVersion { writer.put(access.isUnused ? nil : access, cluster.map) }
-        if version >= Self.clockVersion {
-            writer.put(isDateAgreed, isJustRestored, locks.tokenOffset, queues.origins, !cache.transactions.isUnused)
-        }
+        writer.put(placement, rules, calendar, access.isUnused ? nil : access, cluster.map)
+        writer.put(isDateAgreed, isJustRestored, locks.tokenOffset, queues.origins, !cache.transactions.isUnused)
         if !cache.transactions.isUnused { writer.put(cache.transactions) }
-        if version == Self.version { cache.encodeHistory(into: &writer) }
-        if rules >= .ninth { writer.put(cache.naming) }
-        guard rules >= .tenth else { return }
-        writer.put(cache.store.floor, cache.leaseChoices)
+        cache.encodeHistory(into: &writer)
+        writer.put(cache.naming, cache.store.floor, cache.leaseChoices)
         cache.encodeSlots(into: &writer)
     }
 
@@ -327,7 +307,7 @@ extension ShardState {
     {
         var reader = source
         let version = try reader.u8()
-        guard (Self.plainVersion...Self.version).contains(version) else {
+        guard version == Self.version || EarlySnapshot.versions.contains(version) else {
             throw .otherVersion(what: "snapshot", found: version, known: Self.version)
         }
         stamp = try reader.varint()
@@ -342,26 +322,22 @@ extension ShardState {
             throw .invalidValue(what: "memory of the cache")
         }
         placement = try reader.read()
-        if version >= Self.rulesVersion {
-            rules = try reader.read()
-            calendar = try ClusterCalendar(decoding: &reader)
-        }
-        if version == Self.accessVersion { access = try reader.read() }
-        if version >= Self.mapVersion {
+        if version == Self.version {
+            (rules, calendar) = try (reader.read(), ClusterCalendar(decoding: &reader))
             access = try reader.read() as AccessState? ?? AccessState()
             cluster = try ClusterState(map: reader.read())
-        }
-        if version >= Self.clockVersion {
             (isDateAgreed, isJustRestored) = try (reader.read(), reader.read())
             (locks.tokenOffset, queues.origins) = try (reader.position("token offset"), reader.read())
             guard queues.origins.paused <= stamp else { throw .invalidValue(what: "paused time") }
+            if try reader.bool() { try cache.decodeTransactions(&reader) }
+            try cache.decodeHistory(&reader)
+        } else {
+            let early = try EarlySnapshot(version: version, decoding: &reader)
+            (rules, calendar, access, cluster) = (early.rules, early.calendar, early.access, early.cluster)
+            if early.hasTransactions { try cache.decodeTransactions(&reader) }
         }
-        if version >= Self.clockVersion ? try reader.bool() : version == Self.commitVersion {
-            try cache.decodeTransactions(&reader)
-        }
-        if version == Self.version { try cache.decodeHistory(&reader) }
-        if rules >= .ninth { cache.naming = try reader.read() }
-        if rules >= .tenth {
+        if rules.namesSentinelNode { cache.naming = try reader.read() }
+        if rules.movesSlots {
             try cache.decodeFloor(&reader)
             cache.leaseChoices = try reader.read()
             try cache.decodeSlots(&reader)

@@ -35,15 +35,6 @@ package enum CacheQuery: Sendable, Equatable {
     /// All cursors are below two to this.
     package static let cursorBits = CacheStore.cursorBits + 1
     package static let maxScanCount: UInt32 = 10_000
-
-    /// Whether only nodes of feature level 5 understand it.
-    package var needsDatabases: Bool {
-        switch self {
-        case .count(let database, _), .scan(_, _, let database, _, _): database != .zero
-        case .removeAll(let databases): databases != .zero
-        case .lease, .suspect, .stored, .leave, .naming, .peek, .consult, .mayTake, .take: false
-        }
-    }
 }
 
 package enum CacheInformation: Sendable, Equatable {

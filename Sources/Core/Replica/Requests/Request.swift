@@ -66,30 +66,12 @@ package enum Request: Sendable, Equatable {
         }
     }
 
-    /// What a node must support to read the request.
-    var requiredFeature: PeerFeature {
-        switch self {
-        case .access(let command) where command.needsChannels: .collections
-        case .cache(.mayTake), .cache(.take), .cache(.scan(_, _, _, _, slot: _?)): .slotMoves
-        case .cluster(let command) where command.movesKeys: .slotMoves
-        case .cache(.consult), .cache(.scan(_, _, _, only: _?, _)): .collections
-        case .access(let command) where command.needsDatabases: .databases
-        case .access, .accessTable: .principals
-        // An older leader would call the upgrade finished, although it is among the nodes that lack it.
-        case .cluster(.finishUpgrade), .cache(.count(_, isDetailed: true)): .pieces
-        case .cache(let query) where query.needsDatabases: .databases
-        case .cluster: .growth
-        case .commit(.share), .commit(.confirm): .sharedHolds
-        case .commit(.piece), .commit(.renew): .pieces
-        case .cache(.peek): .peeks
-        case .commit: .transactions
-        case .queue(let command): .rules(command.rules)
-        case .queueQuery(let query, _): .rules(query.rules)
-        case .cache(.leave): .cacheLeave
-        case .cache(.naming): .rules(.ninth)
-        case .cache(.lease(_, let choice)) where choice != .first: .rules(.tenth)
-        default: .rules(.first)
-        }
+    /// Returns the reply that stands in for a peer's if the request must not be sent there.
+    package func replyInPlaceOfPeer(_ peer: NodeID, among linked: PeerVersions) -> RoutedReply? {
+        // Without a link the request would be lost, and its caller would wait a second for it to be sent again.
+        guard linked[peer] != nil else { return .notLeader(hint: nil) }
+        guard case .queue(.restoreLetters) = self, !linked.isUpgraded(peer) else { return nil }
+        return .answer(.busy(reason: Replica.lettersAwaitUpgrade))
     }
 
     /// Whether the answer may be put off until there is a lock or a message.

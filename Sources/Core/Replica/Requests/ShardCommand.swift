@@ -88,6 +88,13 @@ package enum ShardCommand: Sendable, Equatable {
         }
     }
 
+    /// Whether a leader may log it while the shard has the rules of an older release.
+    var mayPrecedeRules: Bool {
+        switch self {
+        case .rules, .clock: true
+        default: false
+        }
+    }
 }
 
 /// The state machine's answer to a change: what a retry is given again.

@@ -71,7 +71,7 @@ extension Replica {
             if !knowsTime { stamp = max(state.stamp, stampAfterOutage(now, &effects) ?? 0) }
             time.pause = knowsTime ? gap(now) : stamp - state.stamp
             // Older rules cannot move the dedup windows by a pause, so under them time is paused in an outage.
-            if state.rules < .third { (stamp, time.pause) = (knowsTime ? stamp - gap(now) : state.stamp, 0) }
+            if !state.rules.countsOutages { (stamp, time.pause) = (knowsTime ? stamp - gap(now) : state.stamp, 0) }
         }
         settle(at: stamp, now, &effects)
         noteDate(now, &effects)
@@ -101,7 +101,7 @@ extension Replica {
         if stamp != clock.stamp(at: now) { clock.set(to: stamp, now: now) }
         time.isSettled = true
         raiseRules(now, &effects)
-        if nextRules < .third || clock.wall == nil { time.pause = nil }
+        if clock.wall == nil { time.pause = nil }
         // A successor that knew the time would not log the pause, so nobody is told before it is committed.
         clock.term = time.pause == nil ? raft.term : .zero
     }
@@ -114,8 +114,8 @@ extension Replica {
 
     /// Puts the date into the log when the calendar says another: at first, after a pause, and when clocks were set.
     mutating func noteDate(_ now: Instant, _ effects: inout ReplicaEffects) {
-        guard nextRules > .first, now >= time.dateRetry, let entry = dueEntry(now),
-            proposeInternal(nextRules >= .third ? .clock(entry) : .date(entry.date), now, &effects)
+        guard nextRules.countsOutages, now >= time.dateRetry, let entry = dueEntry(now),
+            proposeInternal(.clock(entry), now, &effects)
         else { return }
         (time.pause, time.dateRetry) = (nil, now + Self.dateRetryInterval)
         if entry.pause > 0 { effects.timeNotices.append(.outage(milliseconds: entry.pause)) }
@@ -126,7 +126,7 @@ extension Replica {
 
     private func dueEntry(_ now: Instant) -> ClockEntry? {
         guard let own = clock.date(at: now) else { return nil }
-        let agreed = nextRules >= .third ? agreedDates(now) : nil
+        let agreed = agreedDates(now)
         let right = agreed ?? own...own
         if time.pause == nil, let known = state.calendar.date(of: clock.stamp(at: now)) {
             let fits = known + Self.dateTolerance >= right.lowerBound && known <= right.upperBound + Self.dateTolerance
@@ -155,16 +155,14 @@ extension Replica {
     }
 
     mutating func askClocks(_ now: Instant, _ effects: inout ReplicaEffects) {
-        let isUrgent = raft.membership.members.contains {
-            time.untold.nodes.contains($0.node) && supports(.rules(.third), at: $0.node)
-        }
+        let isUrgent = raft.membership.members.contains { time.untold.nodes.contains($0.node) }
         time.nextQuestion = now + (isUrgent ? Self.untoldRetryInterval : ClusterClock.interval)
         let question = ReplicaNote.question(clock.reading(isSource: time.isSettled, now: now))
         for member in raft.membership.members { send(question, to: member.node, &effects) }
     }
 
     func send(_ note: ReplicaNote, to node: NodeID, _ effects: inout ReplicaEffects) {
-        if node != configuration.raft.id, supports(.rules(.third), at: node) { effects.notes.append((node, note)) }
+        if node != configuration.raft.id { effects.notes.append((node, note)) }
     }
 
     mutating func receive(_ note: ReplicaNote, from node: NodeID, _ now: Instant, _ effects: inout ReplicaEffects) {

@@ -279,7 +279,6 @@ extension RESPConnectionHandler {
             cache.perform(.count(database), as: "INFO") { result in
                 switch result {
                 case .figures(let figures): counts[database.number] = figures
-                case .failed(Problem(CacheFailure.noDatabases)): counts[database.number] = KeyFigures()
                 case .failed(let problem) where !isWhole: lack = problem
                 default: break
                 }

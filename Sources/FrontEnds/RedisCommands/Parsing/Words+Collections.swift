@@ -14,7 +14,7 @@ extension Words {
     func call(_ key: CacheKey, _ action: CollectionOperation.Action, as shape: MemberShape = .one(.name))
         -> ParsedCommand
     {
-        let isCounted = type == .stream && action.mayRemoveEntries && context.isUpgraded
+        let isCounted = type == .stream && action.mayRemoveEntries
         let operation = CollectionOperation(type, action, options: isCounted ? .countsRemovals : [])
         guard !operation.isWrite || operation.mayNeedProgram else {
             return .write(key, .collection(operation), as: .members(shape))

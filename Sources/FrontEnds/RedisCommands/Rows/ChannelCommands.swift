@@ -75,10 +75,6 @@ extension Words {
     }
 
     fileprivate mutating func publish(isSharded: Bool) throws(RedisError) -> ParsedCommand {
-        // An older node would take the message for a lost one, and a transaction sends it without asking.
-        guard !isSharded || context.isUpgraded else {
-            throw RedisError(line: Problem(CacheFailure.needsUpgrade(for: "sharded channels")).line)
-        }
         let message = try ChannelMessage(channel: channel(), payload: value(), isSharded: isSharded)
         guard !message.topic.isOfNode else {
             throw .unsupported("only the node itself publishes on this channel")

@@ -62,7 +62,6 @@ struct BackupNode: Sendable {
 
     private func send(_ method: String, _ step: String, body: String?, _ limit: Duration) async throws -> HTTPResponse {
         let path = "/v1/backups/\(String(backup, radix: 16))\(step)"
-        var remedy = Self.retry
         do throws(HTTPError) {
             let answer = try await HTTPRequest.send(
                 path,
@@ -73,11 +72,10 @@ struct BackupNode: Sendable {
                 timeout: limit,
                 maximumBytes: BackupRecord.maxBytes
             )
-            if method == "PUT", answer.status == 404 { remedy = "upgrade that node, or copy the stopped nodes' files" }
             return try ClusterRequests.checked(answer)
         } catch var error {
             error.message = "\(name): \(error.message)"
-            if !error.isDenial { error.remedy = remedy }
+            if !error.isDenial { error.remedy = Self.retry }
             throw error
         }
     }

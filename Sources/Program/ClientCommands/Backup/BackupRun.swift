@@ -50,7 +50,7 @@ struct BackupRun {
         let results = await run.nodes.concurrently { try await $0.record(time: header.time) }
         guard !results.contains(where: { (try? $0.get()) != nil }) else { return }
         do { try results.first?.get() } catch var error as HTTPError {
-            if !error.isDenial { error.remedy = "upgrade nodes before 0.14.0, or see the node's log" }
+            if !error.isDenial { error.remedy = "see the node's log" }
             throw error
         }
     }

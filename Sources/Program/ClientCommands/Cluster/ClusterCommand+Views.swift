@@ -91,8 +91,8 @@ extension ClusterCommand {
         static let configuration = CommandConfiguration(
             abstract: "Show which node runs which program, or finish an upgrade.",
             discussion: """
-                The cluster finishes an upgrade by itself when all nodes run the newer program, and from level 1 when \
-                they have done so for 10 minutes. Afterwards no node can go back to the older program.
+                The cluster finishes an upgrade by itself when all nodes run the newer program. Afterwards no node can \
+                go back to the older one.
                 """
         )
 

@@ -63,7 +63,7 @@ enum ClusterRequests {
 
     static func shards(_ addresses: [Endpoint], all: Bool = false) async throws -> [ShardView] {
         let answer = try await HTTPRequest.send("/v1/cluster/shards" + (all ? "?all=true" : ""), to: addresses)
-        return try checked(answer, remedy: answer.status == 400 ? askNewerNode : nil).decoded(ShardsView.self).shards
+        return try checked(answer).decoded(ShardsView.self).shards
     }
 
     static func upgrade(_ addresses: [Endpoint]) async throws -> UpgradeView {
@@ -93,12 +93,10 @@ enum ClusterRequests {
 
     /// A node without a quorum needs its whole request timeout to say so.
     private static let changeTimeout = Duration.seconds(15)
-    private static let askNewerNode = "that node runs an older version; ask one with this program's version"
 
     private static func remedy(_ answer: HTTPResponse) -> String? {
-        let problem = try? answer.decoded(ProblemView.self)
-        if answer.status == 405 || problem?.detail?.hasPrefix("there is no '/") == true { return askNewerNode }
-        return problem?.code == "upgrade_first" ? "see what the upgrade waits for with: syncline cluster upgrade" : nil
+        (try? answer.decoded(ProblemView.self))?.code == "upgrade_first"
+            ? "see for which nodes the cluster waits with: syncline cluster upgrade" : nil
     }
 
     static func transfer(shard: Int?, to target: String?, _ addresses: [Endpoint]) async throws -> TransferView {

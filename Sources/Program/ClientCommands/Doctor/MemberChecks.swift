@@ -32,7 +32,10 @@ enum MemberChecks {
             let next = "Add a node, or call it back with 'syncline cluster leave --cancel'."
             findings.append(check.found(.warning, draining, message, remedy: next))
         }
-        if level < ClusterMap.newestLevel {
+        if level < ClusterMap.growingLevel {
+            let message = "The cluster is still forming, so its members cannot change."
+            findings.append(check.found(.warning, [], message, remedy: "Start all nodes that its 'peers' names."))
+        } else if level < ClusterMap.newestLevel {
             let message = "The cluster is at level \(level), so its upgrade is not finished."
             let next = "Run 'syncline cluster upgrade' to see what the next level waits for."
             findings.append(check.found(.warning, [], message, remedy: next))

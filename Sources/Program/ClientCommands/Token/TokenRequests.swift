@@ -31,9 +31,6 @@ struct TokenRequests {
 
     init(_ addresses: [Endpoint]) async throws {
         let answer = try await HTTPRequest.send("/v1/whoami", to: addresses)
-        guard answer.status != 404 else {
-            throw HTTPError(message: "the node runs a version without tokens", remedy: "upgrade every node first")
-        }
         caller = try ClusterRequests.checked(answer).decoded(CallerView.self)
         node = answer.sender.map { [$0] } ?? addresses
     }
@@ -98,10 +95,6 @@ struct TokenRequests {
             do throws(HTTPError) {
                 let answer = try await HTTPRequest.send("/status", to: ways, node: node, timeout: patience)
                 let status = try ClusterRequests.checked(answer).decoded(Status.self)
-                // Older programs answer whichever node was meant.
-                guard status.node ?? node == node || status.node == "" else {
-                    return "it cannot be reached at \(ways[0])"
-                }
                 guard status.auth ?? "off" != "off" else { return "it does not check tokens" }
                 if status.accessVersion ?? 0 >= version { return nil }
             } catch {

@@ -25,15 +25,10 @@ struct JoinHandler {
             (card.clusterID, card.restoreID) = (identity.clusterID, identity.restoreID)
             (card.node, card.incarnation, card.peerAddress) = (identity.node, identity.incarnation, address)
             card.configuration = identity.configuration
-            if case .who(let known, let level) = discovery, map.canGrow, map.version > known {
-                guard level >= ClusterMap.zoneLevel || !map.hasZones else {
-                    return reply(.declined("the cluster is at level \(map.level); install a newer program on \(name)"))
-                }
-                card.map = map
-            }
+            if case .who(let known, _) = discovery, map.isFormed, map.version > known { card.map = map }
             return reply(.member(card))
         }
-        guard map.canGrow else { return reply(.cluster(ClusterState.notBegun)) }
+        guard map.isFormed else { return reply(.cluster(ClusterState.notBegun)) }
         // Every node shows these, and dials the first.
         let addresses = [registration.peerAddress, registration.clientAddress, registration.httpAddress]
         guard NodeName.isValid(name), addresses.allSatisfy({ HostPort($0) != nil }) else {

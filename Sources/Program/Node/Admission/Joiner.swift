@@ -124,11 +124,7 @@ struct Joiner {
         guard let card = members.compactMap(\.card).max(by: { $0.map?.version ?? 0 < $1.map?.version ?? 0 }),
             let map = card.map, let asked = members.randomElement()
         else {
-            let cause = probeResults.contains { $0.card != nil } ? "is at level 1" : "runs an older program"
-            try notice.waits(
-                for: "its cluster's upgrade, because the cluster \(cause) and takes no new nodes; start this "
-                    + "program on all its nodes, and run syncline cluster upgrade --finish"
-            )
+            try notice.waits(for: "its cluster to form, which needs all nodes of its peers at the same time")
             return nil
         }
         _ = try settings.adopting(shards: map.shards.count, quotas: card.configuration.quotas)

@@ -12,8 +12,6 @@ struct ProbeResult: Sendable {
         case nobody(reason: String)
         case empty(EmptyNode)
         case member(MemberInfo)
-        /// The program knows no discovery requests, so its cluster is at level 1.
-        case olderProgram(clusterID: [UInt8], restoreID: UInt64?)
     }
 
     let target: PeerCaller.Target
@@ -27,7 +25,6 @@ struct ProbeResult: Sendable {
         case .nobody: .silent
         case .empty(let node): .empty(node)
         case .member(let card): .member(clusterID: card.clusterID, restoreID: card.restoreID)
-        case .olderProgram(let clusterID, let restoreID): .member(clusterID: clusterID, restoreID: restoreID)
         }
     }
 
@@ -91,16 +88,14 @@ struct SeedProbe: Sendable {
 
     private func who(_ target: PeerCaller.Target, _ mapVersion: UInt64) async throws -> ProbeResult.Finding {
         if let finding = try await inquire(target, mapVersion) { return finding }
-        // An older program hangs up at a discovery request, and so does a node that requires TLS. Both answer a hello.
-        let older: ProbeResult.Finding =
-            switch try await caller.greet(at: target) {
-            case .refused(.wrongCluster(let id)): .olderProgram(clusterID: id, restoreID: nil)
-            case .refused(.restored(let id, let restoreID)): .olderProgram(clusterID: id, restoreID: restoreID)
-            case .refused(let refusal): throw LinkFailure.refusedByPeer(refusal)
-            case .accepted: throw LinkFailure.closedByPeer
-            }
+        // A node that requires TLS hangs up at a discovery request, and says why only to a hello.
+        switch try await caller.greet(at: target) {
+        case .refused(.wrongCluster), .refused(.restored), .accepted: break
+        case .refused(let refusal): throw LinkFailure.refusedByPeer(refusal)
+        }
         // The node may just have been restarting.
-        return try await inquire(target, mapVersion) ?? older
+        guard let finding = try await inquire(target, mapVersion) else { throw LinkFailure.closedByPeer }
+        return finding
     }
 
     /// Returns nil if the other side hangs up.

@@ -84,8 +84,6 @@ extension Settings {
                 "the setting zone is empty, but the node keeps its zone; --accept-zone-change would give it up",
                 metadata: ["zone": "\(kept)"]
             )
-        } else if !directory.isNewCluster, directory.storedMap?.level ?? 1 < ClusterMap.zoneLevel {
-            logger.notice("the zone counts once the upgrade of all nodes is finished", metadata: ["zone": "\(kept)"])
         }
         return kept
     }

@@ -140,7 +140,6 @@ struct Node: Sendable {
         configuration.slowLog = services.slowLog
         // Chance keeps the ids of all nodes and starts apart without a quorum. JavaScript holds them exactly.
         configuration.firstClientID = .random(in: 1 << 40..<1 << 52)
-        configuration.isUpgraded = { [unowned context] in context.isUpgraded }
         configuration.lacksEncryptedPrefix = { [unowned context] in context.seals.lacksPrefix }
         return RESPServer(
             configuration: configuration,

@@ -18,7 +18,7 @@ struct EvictionRules {
     /// Writes that were under way together may take a store above its limit with keys that must stay.
     static func owesEviction(_ states: [ShardState], limit: Int) -> Bool {
         var hasVictim = false
-        for state in states where state.rules >= .fifth {
+        for state in states {
             state.cache.store.forEach { hasVictim = hasVictim || allows($0) }
         }
         return hasVictim && states.reduce(0) { $0 + $1.cache.store.bytes } > limit
@@ -38,7 +38,6 @@ struct EvictionRules {
             let isPrepared = prepared.contains { $0.keys.contains(entry.key) }
             violations.expect(!isPrepared, .eviction, "\(entry.key) is evicted while it is prepared")
             violations.expect(Self.allows(entry), .eviction, "\(entry.key) is evicted against its policy")
-            violations.expect(witness.state.rules >= .fifth, .eviction, "\(entry.key) is evicted before rule set 5")
             evictions.append((entry.key, witness.state.cache.version(at: outcome.index), now))
         }
     }

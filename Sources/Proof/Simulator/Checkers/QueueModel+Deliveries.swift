@@ -103,7 +103,7 @@ extension QueueModel {
         case .refused(.cancelled):
             probes.append(.receiveCancelled)
             if case .cancelWait(request) = step.command { return }
-            if rules >= .ninth, case .resumeConsumer(wait.receive.consumer, _) = step.command { return }
+            if rules.endsWaitsOnResume, case .resumeConsumer(wait.receive.consumer, _) = step.command { return }
             expect(false, "nobody cancelled request \(request)", step, &violations)
         case .refused(.noCredit(let id)):
             probes.append(.noCredit)
@@ -167,7 +167,7 @@ extension QueueModel {
             return wrong(.queueDelivery, "its lifetime ended at \(message.expires)")
         }
         let lease = receive.leaseMilliseconds > 0 ? receive.leaseMilliseconds : lanes[lane].settings.leaseMilliseconds
-        if message.firstDelivered == 0, rules >= .sixth { messages[position].firstDelivered = step.stamp }
+        if message.firstDelivered == 0, rules.notesFirstDelivery { messages[position].firstDelivered = step.stamp }
         let expected = expectedDelivery(of: messages[position], in: lanes[lane], lease)
         guard delivery == expected else { return wrong(.queueDelivery, "\(expected) is right") }
         if let fault = misordered(position, lane, step.stamp) { return wrong(.queueOrder, fault) }

@@ -13,7 +13,7 @@ extension QueueModel {
                 settings = given
                 isUndeclared = false
             } else if case .transfer(let transfer) = step.command {
-                settings.lanes = rules < .eighth ? transfer.publish.lanes : 1
+                settings.lanes = rules.aimsTransfers ? 1 : transfer.publish.lanes
             } else if let given = step.givenSettings {
                 settings.lanes = given.lanes
             } else if let origin = lanes.first(where: { $0.exists && Self.deadLetterLane(of: $0) == name }) {
@@ -149,7 +149,7 @@ extension QueueModel {
         if let key = publish.producer, let known = result(key, lane) {
             probes.append(.publishRepeated)
             let expected = known.map {
-                Published(id: $0.id, status: $0.isDuplicate || rules < .eleventh ? .duplicate : .repeated)
+                Published(id: $0.id, status: $0.isDuplicate || !rules.marksRepetitions ? .duplicate : .repeated)
             }
             violations.expect(ids == expected, .queueDedup, report("this sequence was \(expected)", step))
             return

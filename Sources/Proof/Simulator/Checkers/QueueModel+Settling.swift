@@ -75,7 +75,7 @@ extension QueueModel {
         }
         if settlement == .remove || settlement == .hold(milliseconds: 0) && message.place == .ready { return .done }
         let isWaiting = message.place == .ready || message.place == .delayed
-        let mayHold = rules >= .eleventh || message.deliveries == receipt.delivery
+        let mayHold = rules.takesEarlierReceipts || message.deliveries == receipt.delivery
         return isWaiting && message.content.key == "" && mayHold ? .done : .stale
     }
 
@@ -119,7 +119,7 @@ extension QueueModel {
     ) {
         leaveConsumer(position)
         messages[position].cause = cause
-        if rules >= .tenth { messages[position].aloneUntil = step.stamp + 10_000 }
+        if rules.isolatesSuspects { messages[position].aloneUntil = step.stamp + 10_000 }
         let settings = lanes[messages[position].lane].settings
         switch cause {
         case .consumerExpired where isAmongOthers && isSuspect(position): probes.append(.neighbourSpared)

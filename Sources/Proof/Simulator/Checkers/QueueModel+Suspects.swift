@@ -7,7 +7,7 @@ extension QueueModel {
     func isSuspect(_ position: Int) -> Bool {
         let message = messages[position]
         let maxAttempts = lanes[message.lane].settings.maxAttempts
-        return rules >= .tenth && message.cause == .consumerExpired && maxAttempts > 1
+        return rules.isolatesSuspects && message.cause == .consumerExpired && maxAttempts > 1
             && message.failures + 1 >= maxAttempts
     }
 
@@ -15,7 +15,7 @@ extension QueueModel {
     private func mayBeSuspect(_ position: Int) -> Bool {
         let message = messages[position]
         return isSuspect(position)
-            || rules >= .tenth && message.cause == .leaseExpired
+            || rules.isolatesSuspects && message.cause == .leaseExpired
                 && lanes[message.lane].settings.maxAttempts <= message.failures + 1
     }
 

@@ -143,7 +143,7 @@ struct QueueModel {
     /// The messages of the transfer that this entry ended.
     var endedTransfers: [(id: MessageID, hasLeft: Bool)] = []
     var probes: [Probe] = []
-    private(set) var rules = RuleSet.first
+    private(set) var rules = RuleSet.firstRelease
     /// The entry from which on a cancel or a purge frees dedup ids.
     private(set) var freesIDsSince: LogIndex?
 
@@ -184,7 +184,7 @@ struct QueueModel {
         redrivenFrom = []
         probes.removeAll(keepingCapacity: true)
         (endedTransfers, rules) = ([], state.rules)
-        if rules >= .eleventh, freesIDsSince == nil { freesIDsSince = outcome.index }
+        if rules.freesDedupIDs, freesIDsSince == nil { freesIDsSince = outcome.index }
         let effects = outcome.queueEffects
         if case .rules = outcome.envelope.command, !exchange(&hasRules, with: true) {
             for lane in lanes.indices where lanes[lane].settings.isPlain { lanes[lane].isUndeclared = true }

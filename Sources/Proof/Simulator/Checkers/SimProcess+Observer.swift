@@ -124,11 +124,6 @@ extension Simulation {
             .members,
             "snapshot \(job.index) of shard \(shard) on node \(node.index) names a wrong membership"
         )
-        violations.expect(
-            !hasOldReplica(shard) || OldFormats.reads(state: job.encode()),
-            .oldFormats,
-            "node \(node.index) writes a snapshot that an old replica of shard \(shard) cannot read"
-        )
         var kept: [UInt64] = []
         job.forEachLiveBody(from: 0) { id in
             kept.append(id)

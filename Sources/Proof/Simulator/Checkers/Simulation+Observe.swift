@@ -47,7 +47,7 @@ extension Simulation {
                 shard: shard,
                 &violations
             )
-            if hasOldReplica(shard), !OldFormats.reads(operation) {
+            if hasOldReplica(shard), !PreviousRelease.reads(operation) {
                 violations.report(
                     .oldFormats,
                     "node \(node.index) writes what an old replica of shard \(shard) cannot read"

@@ -39,8 +39,6 @@ extension Simulation {
             let isCommitted = before < version && version <= committed.version
             violations.expect(isCommitted, .replies, "a change of table \(before) made table \(version)")
         case .access(.refused(.tokenTaken)): violations.report(.exactlyOnce, "a fresh token was registered twice")
-        case .access(.refused(.olderNode)):
-            violations.expect(before == 0, .replies, "a change of table \(before) waited for every replica")
         default: break
         }
     }

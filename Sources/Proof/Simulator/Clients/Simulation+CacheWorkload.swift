@@ -243,7 +243,7 @@ extension Simulation {
     /// At rest, all members of the view name the same running node to their Sentinel clients.
     private var wrongNames: [String] {
         let system = checkers.witnesses[0].state
-        guard system.rules >= .ninth else { return [] }
+        guard system.rules.namesSentinelNode else { return [] }
         let named = system.cache.naming.named?.node
         let members = nodes.filter { $0.condition == .running && system.cache.view.member($0.id) != nil }
         guard members.contains(where: { $0.id == named }) else { return ["no running node is named"] }

@@ -168,12 +168,10 @@ extension Simulation {
         if let witnessed = checkers.witnesses[operation.shard].answer(to: id) {
             // A leader leaves out what the asking node may not know.
             var older = witnessed
-            if case .queue(let response) = witnessed {
-                let isUpgrade = swarm.growth?.origin == .oldProgram
-                older = .queue((isUpgrade ? response.withoutRepetitions : nil) ?? response.withoutHistories)
-            }
+            if case .queue(let response) = witnessed { older = .queue(response.withoutRepetitions ?? response) }
             violations.expect(
-                witnessed == .queue(answer.response) || swarm.growth != nil && older == .queue(answer.response),
+                witnessed == .queue(answer.response)
+                    || swarm.growth?.origin == .previousRelease && older == .queue(answer.response),
                 .replies,
                 "request \(id) of shard \(operation.shard) was answered \(answer.response), the log says \(witnessed)"
             )

@@ -7,10 +7,10 @@ struct GrowthSwarm: Sendable {
     enum Origin {
         /// Every founder has the first map on its disk.
         case seeds
-        /// The cluster starts at feature level 1, and the system shard's leader begins level 2.
+        /// The same, but every founder starts as 0.14.0.
+        case previousRelease
+        /// The cluster forms when the system shard's leader has met all founders.
         case peers
-        /// The same, but every founder starts with the oldest released program.
-        case oldProgram
     }
 
     var origin = Origin.seeds
@@ -23,7 +23,6 @@ struct GrowthSwarm: Sendable {
     var hasWeights = false
     /// The founders' zones in their order. A node that joins or changes its zone draws one of them.
     var zones: [Zone?] = []
-    var upgradeDelay = Interval.zero
     var learnerPatience = Interval.milliseconds(2_000)
     var reportInterval = Interval.milliseconds(400)
     var timing = PlacementDriver.Timing()

@@ -60,11 +60,7 @@ extension Scenario {
 
     private static func movingKeys(_ name: String, _ summary: String, in bases: [String]) -> Scenario {
         Scenario(name, summary) { swarm, random in
-            let chosen = bases[Int(random.below(UInt64(bases.count)))]
-            guard let base = all.first(where: { $0.name == chosen }) else { invariantFailure("\(chosen) is unknown") }
-            repeat {
-                swarm = base.configure(&random)
-            } while swarm.hasRedis || swarm.staysAtFirstLevel || swarm.shards < 2
+            swarm = drawn(from: bases, &random) { !$0.hasRedis && $0.shards >= 2 }
             swarm.drawRange(&random)
         }
     }
@@ -74,7 +70,6 @@ extension Swarm {
     fileprivate mutating func countKeys(for length: Interval, _ random: inout SeededRandom) {
         faults = []
         shards = 2 + Int(random.below(4))
-        prefersFirstLevel = false
         clients = 1
         queues.clients = 0
         cache.clients = 0

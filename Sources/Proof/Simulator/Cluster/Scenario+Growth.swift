@@ -37,17 +37,21 @@ extension Scenario {
             (growth.reportInterval, growth.learnerPatience) = (.milliseconds(1_000), .milliseconds(10_000))
             (growth.timing.answering, growth.timing.silence) = (.milliseconds(3_000), .milliseconds(4_000))
         },
-        growth("rolling-upgrade", "old nodes are replaced one by one, and then the cluster grows") {
+        growth("rolling-upgrade", "nodes of 0.14.0 are replaced one by one, and then the cluster grows") {
             swarm,
             growth,
             random in
             swarm.nodes = [2, 3, 3, 3, 4, 5][Int(random.below(6))]
             swarm.calmMin = .milliseconds(1_000)
             swarm.calmMax = .milliseconds(5_000)
-            growth.origin = .oldProgram
-            growth.upgradeDelay = .milliseconds([0, 500, 2_000, 600_000, 600_000][Int(random.below(5))])
-            // One step may go back, which takes two more, and the last one finishes the upgrade.
-            growth.script = Array(repeating: .upgradeNode, count: swarm.nodes + 3) + [.joinNode, .leaveNode]
+            growth.origin = .previousRelease
+            // One step may go back, which takes two more.
+            growth.script = Array(repeating: .upgradeNode, count: swarm.nodes + 2) + [.joinNode, .leaveNode]
+        },
+        Scenario("late-founder", "all workloads run while one founder has not come yet") { swarm, random in
+            let bases = ["mix", "commits", "commands", "collections", "sqs", "tokens", "blocking-pops"]
+            swarm = drawn(from: bases, &random) { $0.nodes >= 3 && !$0.faults.contains(where: \.costsNode) }
+            swarm.hasLateFounder = true
         },
         growth("zones", "uneven zones are lost and come back, while nodes join, leave and change zones") {
             swarm,

@@ -100,11 +100,6 @@ extension Simulation {
             if before.hasZones { observeZones(map, after: before) }
         } else {
             probes.hit(.levelRaised)
-            violations.expect(
-                !present.contains { nodes[$0].version == OldFormats.peerVersion },
-                .oldFormats,
-                "level 2 has begun while a node runs the old program"
-            )
         }
         checkers.maps.commits(map, isCalm: phase == .healing, now: now, &violations)
         for (shard, placed) in map.shards.enumerated() {
@@ -114,9 +109,10 @@ extension Simulation {
 
     /// Whether a node that runs the old program, or will again, has a replica of the shard.
     func hasOldReplica(_ shard: Int) -> Bool {
-        swarm.growth?.origin == .oldProgram
+        swarm.growth?.origin == .previousRelease
             && present.contains {
-                nodes[$0].version == OldFormats.peerVersion && firstMap.shards[shard].founders.contains(nodes[$0].id)
+                nodes[$0].version == PeerVersion.previous
+                    && (committedMap ?? firstMap).shards[shard].lists(nodes[$0].id)
             }
     }
 }

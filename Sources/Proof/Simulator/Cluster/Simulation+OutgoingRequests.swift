@@ -19,7 +19,7 @@ extension Simulation {
         queue.schedule(.outgoing(position), at: now + .milliseconds(300))
         if let asked = outgoing.asked, nodes[asked.node].incarnation == asked.incarnation { return }
         let node = anyNode()
-        guard let process = node.process, node.version == HandshakePolicy.maxVersion else { return }
+        guard let process = node.process else { return }
         changes.outgoingRequests[position].asked = (node.index, node.incarnation)
         process.accept(client: 0, timeout: swarm.requestTimeout) { [unowned self] in
             let answered = process.whileAlive { [unowned self] in outgoingAnswered($0, position) }

@@ -155,32 +155,23 @@ extension Simulation {
 
     // MARK: Upgrades
 
-    /// Replaces the program of one node, goes back once, and in the end finishes the upgrade.
+    /// Replaces the program of one node, and may go back once.
     private func upgradeNode() -> Bool {
-        guard committedMap == nil else { return true }
         let founders = present.map { nodes[$0] }
-        let old = founders.filter { $0.version == OldFormats.peerVersion }
-        guard let next = old.first else {
-            let lost = firstMap.nodes.map(\.id).filter(isLost)
-            guard !lost.isEmpty || swarm.growth?.upgradeDelay ?? .zero > swarm.chaos else { return true }
-            order(OutgoingRequest(command: .finishUpgrade(without: lost), insists: true))
-            return true
-        }
-        guard founders.allSatisfy(\.isUp) else { return false }
+        let old = founders.filter { $0.version == PeerVersion.previous }
+        guard let next = old.first else { return true }
+        guard founders.allSatisfy(\.isUp), let map = committedMap else { return false }
         // A shard whose replicas have all been upgraded raises its rules, and after that there is no way back.
         let back = founders.first { node in
-            node.version != OldFormats.peerVersion
-                && firstMap.shards.allSatisfy { shard in !shard.lists(node.id) || old.contains { shard.lists($0.id) } }
+            node.version != PeerVersion.previous
+                && map.shards.allSatisfy { shard in !shard.lists(node.id) || old.contains { shard.lists($0.id) } }
         }
         if let back, !changes.hasGoneBack, nemesis.random.chance(1, in: 3) {
             probes.hit(.upgradeTakenBack)
             changes.hasGoneBack = true
-            replaceProgram(of: back, by: OldFormats.peerVersion)
-        } else if old.count == 1, nemesis.random.chance(1, in: 4), mayLose(next, firstMap) {
-            probes.hit(.oldNodeGivenUp)
-            lose(next)
+            replaceProgram(of: back, by: PeerVersion.previous)
         } else {
-            replaceProgram(of: next, by: HandshakePolicy.maxVersion)
+            replaceProgram(of: next, by: PeerVersion.newest)
         }
         return true
     }

@@ -16,7 +16,7 @@ extension Simulation {
     }
 
     /// Whether no feature level is still waiting for all founders.
-    var hasFinalLevel: Bool { swarm.staysAtFirstLevel || committedMap?.level == ClusterMap.newestLevel }
+    var hasFinalLevel: Bool { committedMap?.level == ClusterMap.newestLevel }
 
     func damageDisk(shortening: Bool) -> Bool {
         let node = nodes.first(where: { $0.isDamaged && $0.isUp }) ?? anyNode()

@@ -53,7 +53,7 @@ extension Simulation {
         let shard = Int(nemesis.random.below(UInt64(swarm.shards)))
         let copies = nodes.compactMap { $0.replicas[shard]?.replica }
         guard node.isUp, let host = node.replicas[shard], copies.contains(where: \.isReadyLeader),
-            nodes.allSatisfy({ $0.map?.canGrow != false }),
+            nodes.allSatisfy({ $0.map?.isFormed != false }),
             copies.allSatisfy({ $0.halted == nil && $0.raft.membership.voters.count > 2 && !$0.raft.membership.isJoint }
             )
         else { return false }

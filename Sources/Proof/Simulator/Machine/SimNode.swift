@@ -121,7 +121,7 @@ final class SimNode {
     var address: String { Self.address(at: index, moves: moves) }
 
     /// The newest map of its process, or nil at level 1.
-    var map: ClusterMap? { (process?.engine?.context.map).flatMap { $0.canGrow ? $0 : nil } }
+    var map: ClusterMap? { (process?.engine?.context.map).flatMap { $0.isFormed ? $0 : nil } }
 
     var hasStoredMap: Bool { disk.files.syncedBytes(of: SimDisk.directory + "/map") != nil }
 

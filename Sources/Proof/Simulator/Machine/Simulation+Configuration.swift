@@ -18,16 +18,14 @@ extension Simulation {
     func configuration(of node: SimNode, directory: DataDirectory) -> EngineConfiguration {
         var engine = EngineConfiguration(directory: directory, registration: node.plainRegistration, firstMap: firstMap)
         engine.zone = node.zone
-        if node.index < swarm.nodes, swarm.growth?.origin != .seeds {
+        if node.index < swarm.nodes, swarm.growth?.origin ?? .peers == .peers {
             engine.peers = (0..<swarm.nodes).map {
                 PeerAddress(name: SimNode.name(at: $0), host: "10.0.0.\($0)", port: 7702)
             }
         }
-        if swarm.staysAtFirstLevel || swarm.growth?.origin == .oldProgram { engine.isNewCluster = false }
         if let count = swarm.firstKeyShards { engine.found(keyShards: count) }
         configure(&engine.replica.raft)
         configure(&engine.replica)
-        if node.version < PeerFeature.growth.version { engine.replica.firstMap = nil }
         configure(&engine.cache)
         engine.router.requestTimeout = swarm.requestTimeout
         engine.router.resendInterval = swarm.resendInterval
@@ -103,10 +101,7 @@ extension Simulation {
             replica.home.outcomeDelay = transactions.outcomeDelay
             replica.home.pieceDelay = transactions.pieceDelay
         }
-        if let growth = swarm.growth {
-            replica.upgradeDelay = growth.upgradeDelay
-            replica.driver = growth.timing
-        }
+        if let growth = swarm.growth { replica.driver = growth.timing }
     }
 
     private func configure(_ cache: inout EngineConfiguration.Cache) {

@@ -100,7 +100,8 @@ extension Simulation {
             {
                 probes.hit(.cacheTogether)
             }
-            if nodes[peer].version == OldFormats.peerVersion, network.isUp(node.index, peer), !OldFormats.reads(message)
+            if nodes[peer].version == PeerVersion.previous, network.isUp(node.index, peer),
+                !PreviousRelease.reads(message)
             {
                 violations.report(.oldFormats, "node \(node.index) sends the old program on node \(peer) \(message)")
             }

@@ -11,11 +11,9 @@ package final class FixedContext: CommandContext {
     private static let silent = Logger(label: "scripts") { _ in SwiftLogNoOpLogHandler() }
 
     package let encoder: CacheEncoder
-    package let isUpgraded: Bool
     private let seed: UInt64
 
-    package init(now: Int64, seed: UInt64, channels: ChannelHub? = nil, isUpgraded: Bool = true) {
-        self.isUpgraded = isUpgraded
+    package init(now: Int64, seed: UInt64, channels: ChannelHub? = nil) {
         self.seed = seed
         encoder = CacheEncoder(channels: channels) { now }
     }

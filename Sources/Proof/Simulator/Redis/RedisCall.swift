@@ -23,12 +23,7 @@ final class RedisCall {
         self.process = process
         began = process.world.now
         wallTime = Self.epoch + Int64(began.since(.zero).milliseconds)
-        context = FixedContext(
-            now: wallTime,
-            seed: seed,
-            channels: process.channels,
-            isUpgraded: process.engine?.context.isUpgraded == true
-        )
+        context = FixedContext(now: wallTime, seed: seed, channels: process.channels)
     }
 
     /// - Parameter completion: What is called when all is answered, or the client has given up.

@@ -21,7 +21,7 @@ enum CallOutcome {
         switch problem?.kind {
         // A script's time includes its waits for the cluster.
         case .invalid where problem?.detail.contains("request-timeout-ms") == true: self = .notDone
-        case .unavailable, .busy, .upgradeFirst: self = .notDone
+        case .unavailable, .busy: self = .notDone
         case .unknown, .partlyDone: self = .unknown
         default: self = result == nil ? .unknown : .done
         }
@@ -93,7 +93,8 @@ final class RedisUsers {
         world.after(random.interval(from: .microseconds(50), to: world.swarm.modelThinkMax * slowness)) {
             [unowned self] in
             guard world.isWitnessed else { return }
-            guard world.hasFinalLevel, let process = servingNode?.process ?? anyProcess() else {
+            guard world.hasFinalLevel || world.swarm.hasLateFounder, let process = servingNode?.process ?? anyProcess()
+            else {
                 return think(slowness: slowness, then: act)
             }
             act(RedisCall(at: process, seed: random.next()))

@@ -76,7 +76,7 @@ struct SQSRules {
         _ state: QueueState,
         _ violations: inout ViolationLog
     ) {
-        guard state.rules >= .eleventh, lane.text.hasPrefix(SQSUsers.pairs[0].dead.text) else { return }
+        guard state.rules.alternatesRetries, lane.text.hasPrefix(SQSUsers.pairs[0].dead.text) else { return }
         let isRetry = delivery.attempt > 1
         guard exchange(&hasRetried[lane], with: isRetry) == isRetry,
             let passed = state.messages(in: lane, [.ready]).first(where: { ($0.failures > 0) != isRetry })
@@ -91,7 +91,7 @@ struct SQSRules {
         _ state: QueueState,
         _ violations: inout ViolationLog
     ) {
-        guard state.rules >= .eleventh, !LaneMap.isFIFO(settle.queue), case .hold(let time) = settle.settlement,
+        guard state.rules.takesEarlierReceipts, !LaneMap.isFIFO(settle.queue), case .hold(let time) = settle.settlement,
             let id = settle.receipts.first?.message, let view = QueueModel.view(of: id, in: settle.queue, state),
             view.state != .dead
         else { return }

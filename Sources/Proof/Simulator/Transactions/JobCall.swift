@@ -18,7 +18,6 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     let job: ClientJob
     private let transactions: SimTransactions
     private let keys: [CacheKey]
-    private let hasOldNodes: Bool
     /// Whether the script is too long for a convoy.
     private let isLong: Bool
     /// What the script's last run has read.
@@ -26,10 +25,9 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     /// What is left of a run on lists, which may have to wait before each request.
     private var left: ArraySlice<(step: Int, request: CacheRequest)>?
 
-    init(_ job: ClientJob, _ transactions: SimTransactions, hasOldNodes: Bool) {
+    init(_ job: ClientJob, _ transactions: SimTransactions) {
         self.job = job
         self.transactions = transactions
-        self.hasOldNodes = hasOldNodes
         isLong = transactions.swarm.hasJobQueues && transactions.random.chance(1, in: 16)
         keys = job.steps.map { transactions.keys[$0.key].key }
         number = transactions.order.begin(job.steps)
@@ -41,8 +39,7 @@ final class JobCall: ScriptRun, @unchecked Sendable {
         case .append: return transactions.requests(.append(SerialOrder.value([number])), on: job.steps[0].key)[0]
         case .evict: return .evict(keys[0])
         case .flush: return .clear(DatabaseSet(only: keys[0].database))
-        // Beside old nodes MGET may go key by key.
-        case .consistentRead where !hasOldNodes && !transactions.swarm.hasCollections: return .readMany(keys)
+        case .consistentRead where !transactions.swarm.hasCollections: return .readMany(keys)
         case .consistentRead, .transaction:
             var transaction = RequestTransaction(requests: job.steps.flatMap { requests(for: $0, having: nil) })
             transaction.readsOnlyValues = transactions.random.chance(3, in: 4)
@@ -74,7 +71,7 @@ final class JobCall: ScriptRun, @unchecked Sendable {
                 kind: kind,
                 steps: transactions.drawSteps(for: kind)
             )
-            let call = JobCall(next, transactions, hasOldNodes: hasOldNodes)
+            let call = JobCall(next, transactions)
             let request = call.makeRequest()
             if case .transaction(let transaction) = request { return (call, transaction) }
             return (call, RequestTransaction(requests: [request]))

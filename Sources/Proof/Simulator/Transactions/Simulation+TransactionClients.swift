@@ -42,7 +42,7 @@ extension Simulation {
         _ transactions: SimTransactions
     ) {
         guard let budget = process.engine?.context.budget else { return }
-        let call = JobCall(job, transactions, hasOldNodes: swarm.growth?.origin == .oldProgram)
+        let call = JobCall(job, transactions)
         let shared = process.scripts.loop(connection.port.loop, budget)
         options.plant(in: shared)
         let riders = call.drawRiders()
@@ -97,7 +97,6 @@ extension Simulation {
             return transactions.clients[job.client].hasFinished = true
         case .transacted: probes.hit(.commitDone)
         case .reads: probes.hit(.commitSnapshot)
-        case .failed(let problem) where problem.kind == .upgradeFirst: probes.hit(.commitNeedsUpgrade)
         case .failed(let problem):
             if problem.kind == .unknown { probes.hit(.commitUnknown) }
             if problem.kind == .backendDown { probes.hit(.commitWithoutRedis) }

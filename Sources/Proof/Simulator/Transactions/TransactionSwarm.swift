@@ -197,17 +197,6 @@ extension Scenario {
             swarm.calmMax = .milliseconds(1_000)
             growth.script = [.joinNode]
         },
-        growth("commits-upgrade", "commits of one key go on beside old nodes, and others wait") {
-            swarm,
-            growth,
-            random in
-            var transactions = TransactionSwarm.mixed(&random)
-            transactions.thinkMax = .milliseconds(200)
-            swarm.makeRoom(for: transactions, &random)
-            swarm.nodes = 3
-            growth.origin = .oldProgram
-            growth.script = Array(repeating: .upgradeNode, count: swarm.nodes + 3) + [.joinNode]
-        },
     ]
 
     static func transactions(

@@ -29,7 +29,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case historySearched, historyTooLarge
     case commitDone, commitConflict, commitUnknown, commitSnapshot, commitKeysHeld, commitCrowded, commitDecided
     case commitAbandoned, commitOutcomeTold, commitRepeated, commitAmbushed, commitFlushed, commitWithoutRedis
-    case commitNeedsUpgrade, redisFetched, convoyShared, convoyRidden, homePeeked, scriptOnLines, shareConfirmed
+    case redisFetched, convoyShared, convoyRidden, homePeeked, scriptOnLines, shareConfirmed
     case draftAtHome, draftLost, popWaited, popAbandoned, everyCommandServed, doubtResolved, subscriberClosed
     case groupWaited, entryClaimed, eventHeard
     case tagRemoved, pieceFollowed, slotMoved, rangeInPieces, commitRedirected, writersFollowed
@@ -39,7 +39,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case learnerAdded, learnerDropped, jointCommitted, membershipTruncated, outsiderElected, trapSprung
     case copyBegun, copyDeleted, copyCameBack
     case nodeJoined, joinRepeated, nameTakenOver, changeRefused, nodeCalledDown, nodeRemoved, nodeEnded
-    case lostNodeReturned, levelRaised, upgradeTakenBack, oldNodeGivenUp
+    case lostNodeReturned, levelRaised, upgradeTakenBack
     case logForgotten, copyTurnedAway, olderDirectoryRefused, pauseLogged, nodeHindered, deliveredToDead
     case copyHalted
     case diedInFileCall, diedInRecovery, endedByDiskError, workRefused, workTakenAgain, snapshotFailed

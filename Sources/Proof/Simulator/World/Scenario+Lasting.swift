@@ -124,7 +124,6 @@ extension Swarm {
         calmMax = .milliseconds(1_000)
         modelClients = faults.isEmpty ? 1 : 2
         modelThinkMax = .milliseconds(10)
-        prefersFirstLevel = false
         clients = 1
         queues.clients = 0
         cache.clients = 0

@@ -5,7 +5,6 @@ import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
-import SynclineWire
 
 /// The scenarios whose only faults are those of a `FaultScript`.
 extension Scenario {
@@ -43,7 +42,7 @@ extension Scenario {
         },
         growth("downgrade", "a node goes back to the older program while a peer's loop is busy") { swarm, growth, _ in
             swarm.follow(FaultScript.downgradeBesideBusyLoop)
-            growth.origin = .oldProgram
+            growth.origin = .previousRelease
             (swarm.nodes, swarm.shards, swarm.loops, swarm.hasUnequalSettings) = (3, 2, 2, false)
         },
     ]
@@ -98,28 +97,30 @@ extension FaultScript {
         ])
     }
 
-    /// A candidate asks for the time, and the loop answers when the asker has become a program that cannot read that.
+    /// A follower's loop says that its disk is full, when the leader has become a program that cannot read that.
     fileprivate static func downgradeBesideBusyLoop() -> FaultScript {
-        var asker = 0
+        var leader = 0
         var since = WorldTime.zero
+        func loop(_ world: Simulation) -> ShardLoop? { world.nodes[1 - leader].process?.engine?.context.loops[1] }
         return FaultScript(steps: [
             .act { world in
                 world.kill(world.nodes[2])
-                for node in world.nodes.prefix(2) { world.replaceProgram(of: node, by: HandshakePolicy.maxVersion) }
+                for node in world.nodes.prefix(2) { world.replaceProgram(of: node, by: PeerVersion.newest) }
             },
-            .wait(until: "an upgraded node stands in shard 1") { world in
-                let found = world.nodes.first { $0.isUp && $0.replicas[1]?.replica.raft.role == .candidate }
-                guard let found else { return false }
-                (asker, since) = (found.index, world.now)
-                world.nodes[1 - asker].process?.loops[1].thread.keepBusy(until: since + .milliseconds(3_000))
+            .wait(until: "an upgraded node leads shard 1") { world in
+                guard let found = world.nodes.first(where: { $0.leads(1) }) else { return false }
+                (leader, since) = (found.index, world.now)
+                loop(world)?.post(.step(ShardID(1), .storageShort(.space)))
+                world.nodes[1 - leader].process?.loops[1].thread.keepBusy(until: since + .milliseconds(3_000))
                 return true
             },
-            .wait(until: "it has asked for the time") { $0.now >= since + .milliseconds(100) },
-            .act { $0.replaceProgram(of: $0.nodes[asker], by: OldFormats.peerVersion) },
+            .wait(until: "it has sent heartbeats") { $0.now >= since + .milliseconds(250) },
+            .act { $0.replaceProgram(of: $0.nodes[leader], by: PeerVersion.previous) },
             .wait(until: "the loop has answered") { $0.now >= since + .milliseconds(4_000) },
             .act { world in
-                for node in [world.nodes[asker], world.nodes[2]] {
-                    world.replaceProgram(of: node, by: HandshakePolicy.maxVersion)
+                loop(world)?.post(.step(ShardID(1), .storageShort(nil)))
+                for node in [world.nodes[leader], world.nodes[2]] {
+                    world.replaceProgram(of: node, by: PeerVersion.newest)
                 }
             },
             .wait(until: "all nodes are up") { $0.nodes.prefix(3).allSatisfy(\.isUp) },

@@ -20,6 +20,16 @@ package struct Scenario: Sendable {
         return swarm
     }
 
+    /// Returns settings of one of the named scenarios.
+    static func drawn(from names: [String], _ random: inout SeededRandom, where fits: (Swarm) -> Bool) -> Swarm {
+        let chosen = names[Int(random.below(UInt64(names.count)))]
+        guard let base = all.first(where: { $0.name == chosen }) else { invariantFailure("\(chosen) is unknown") }
+        while true {
+            let swarm = base.configure(&random)
+            if fits(swarm) { return swarm }
+        }
+    }
+
     /// The default.
     package static let mix = Scenario("mix", "everything random, all kinds of fault") { swarm, random in
         swarm.addTrouble(&random)
@@ -282,7 +292,6 @@ package struct Scenario: Sendable {
         cache("short-leases", "connections close under nodes that have short leases or long ones") { swarm, random in
             swarm.nodes = random.chance(1, in: 4) ? 5 : 3
             swarm.shards = 1 + Int(random.below(3))
-            swarm.prefersFirstLevel = false
             swarm.faults = [
                 .closedLinks, .closedLinks, .closedLinks, .delay, .loss, .reordering, .connectionReset, .killLeader,
                 .pauseLeader, .transferLeadership,

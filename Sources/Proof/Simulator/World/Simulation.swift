@@ -132,7 +132,7 @@ package final class Simulation {
             )
         }
         if options.verbose { eventLog = EventLog(nodes: network.nodeCount + 1, perNode: options.keptEvents) }
-        if swarm.growth?.origin == .seeds { checkers.maps.given = firstMap.begun() }
+        if swarm.growth?.origin ?? .peers != .peers { checkers.maps.given = firstMap.begun() }
         for index in 0..<swarm.nodes { addFounder(SimNode.firstID(at: index)) }
         if swarm.hasApplication { application = Application(in: self, seed: StableHash.combine(options.seed, 9)) }
         if swarm.hasSQSUsers { sqsUsers = SQSUsers(in: self, seed: StableHash.combine(options.seed, 10)) }
@@ -169,7 +169,7 @@ package final class Simulation {
         (node.id, positions[id]) = (id, node.index)
         present.append(node.index)
         node.admission = checkers.maps.given
-        if swarm.growth?.origin == .oldProgram { node.version = OldFormats.peerVersion }
+        if swarm.growth?.origin == .previousRelease { node.version = PeerVersion.previous }
     }
 
     func makeNode(named name: String?) -> SimNode {
@@ -213,7 +213,7 @@ package final class Simulation {
     }
 
     private func runCluster() {
-        for node in nodes { start(node) }
+        for node in nodes.dropLast(swarm.hasLateFounder ? 1 : 0) { start(node) }
         for client in clients.indices {
             queue.schedule(.client(client), at: now + random.interval(from: .zero, to: .milliseconds(500)))
         }

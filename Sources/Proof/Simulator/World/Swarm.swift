@@ -33,8 +33,8 @@ package struct Swarm: Sendable {
     package var waitersPerLock = 10_000
     package var holdsPerSession = 100_000
     package var digestInterval: UInt64 = 32
-    /// Whether the cluster stays at feature level 1, if nothing in the run needs a later one.
-    var prefersFirstLevel = false
+    /// Whether the last founder is away until the faults end, so that the cluster cannot form before.
+    var hasLateFounder = false
     package var loops = 1
     var ioThreads = 0
     var segmentBytes = 64 << 10
@@ -134,10 +134,6 @@ package struct Swarm: Sendable {
 
     /// The bytes per second that the heartbeats take on a link.
     var heartbeatBandwidth: Int { shards * 40 * 1_000 / Int(heartbeat.milliseconds) }
-
-    var staysAtFirstLevel: Bool {
-        prefersFirstLevel && growth == nil && transactions == nil && !faults.contains(where: \.costsNode)
-    }
 }
 
 /// Relative weights of what clients do.
@@ -207,8 +203,8 @@ extension Swarm {
         hasRedis = random.chance(1, in: 4)
         if hasRedis { faults += [.redisDown, .redisCutOff, .redisEvicts, .redisEvicts, .redisEmptied] }
         faults += [.wrongWallClock, .clocksBehind, .hostPause].filter { _ in random.chance(1, in: 4) }
-        // A backing Redis has no collections, and the first level has no databases either.
-        guard !hasRedis, !staysAtFirstLevel else { return }
+        // A backing Redis has no collections.
+        guard !hasRedis else { return }
         modelClients = 1 + Int(random.below(2))
         hasListWorkers = hasWideWindows
         if hasWideWindows, random.chance(1, in: 2) { modelThinkMax = .milliseconds(10) }
@@ -246,7 +242,6 @@ extension Swarm {
             compactionTailEntries = Int(random.below(64))
         }
         digestInterval = 4 << random.below(6)
-        prefersFirstLevel = random.chance(1, in: 4)
         requestTimeout = .milliseconds(1_000 + random.below(4_000))
         resendInterval = .milliseconds(100 + random.below(1_000))
         waitResendInterval = .milliseconds(300 + random.below(4_000))

@@ -73,7 +73,7 @@ extension ShardLoop {
         if map.node(peer)?.state ?? .joining == .joining {
             claims += context.seals.register.withLock { $0.lacking }.map { EncryptionClaim(prefix: $0, isSealed: true) }
         }
-        guard !claims.isEmpty, peerVersions.supports(.encryptedPrefixes, at: peer) else { return }
+        guard !claims.isEmpty else { return }
         enqueue(.sealing(claims), to: peer)
         scheduleTurn()
     }

@@ -116,9 +116,8 @@ extension LoopCache {
     // MARK: All shards
 
     func count(in database: CacheDatabase, completion: @escaping (Result<KeyFigures, CacheFailure>) -> Void) {
-        guard database == .zero || hasDatabases else { return completion(.failure(.noDatabases)) }
         var figures = KeyFigures()
-        let query = CacheQuery.count(database, isDetailed: hasPieces)
+        let query = CacheQuery.count(database, isDetailed: true)
         sum(of: query, over: loop.map.shardIDs, noting: { figures.add($0) }) { result in
             guard case .success(let tally) = result else { return completion(result.map { _ in figures }) }
             figures.count = tally.count
@@ -127,8 +126,7 @@ extension LoopCache {
     }
 
     func removeAll(in databases: DatabaseSet, completion: @escaping (CacheFailure?) -> Void) {
-        guard databases.has(.zero) || hasDatabases else { return completion(.noDatabases) }
-        removeAll(hasDatabases ? databases : .zero, attempts: Self.flushAttempts) { failure in
+        removeAll(databases, attempts: Self.flushAttempts) { failure in
             // Some shards may be empty by now, and others not.
             completion(failure.map { .unknown(reason: "\($0)") })
         }
@@ -201,7 +199,6 @@ extension LoopCache {
         only type: KeyType?,
         completion: @escaping (Result<CachePage, CacheFailure>) -> Void
     ) {
-        guard database == .zero || hasDatabases else { return completion(.failure(.noDatabases)) }
         let hasTypes = lackOfCollections == nil
         guard hasTypes || type ?? .string == .string,
             let (slot, place) = ScanCursors(slots: cache.stripes.count).place(cursor)

@@ -11,29 +11,15 @@ import SynclineTelemetry
 
 extension LoopCache {
     var lackOfCollections: CacheFailure? {
-        guard loop.backingStore == nil else {
-            return .unsupported(reason: "Syncline has no collections while Redis is its backing store")
-        }
-        return lackOfLevel
+        guard loop.backingStore != nil else { return nil }
+        return .unsupported(reason: "Syncline has no collections while Redis is its backing store")
     }
-
-    private var lackOfLevel: CacheFailure? {
-        has(.collections, from: ClusterMap.collectionLevel) ? nil : .needsUpgrade(for: "collections and BITFIELD")
-    }
-
-    func lackOfUpgrade(for feature: String) -> CacheFailure? { hasPieces ? nil : .needsUpgrade(for: feature) }
 
     /// Returns why the operation must not be sent to any home.
-    func obstacle(to operation: CacheOperation) -> CacheFailure? {
-        guard operation.needsCollectionLevel else { return nil }
-        return (operation.isOfCollection ? lackOfCollections : lackOfLevel)
-            ?? (operation.needsPieceLevel ? lackOfUpgrade(for: "consumer groups and HyperLogLogs") : nil)
-    }
+    func obstacle(to operation: CacheOperation) -> CacheFailure? { operation.isOfCollection ? lackOfCollections : nil }
 
     func consult(_ question: Consultation, timeout: Interval, completion: @escaping (Finding?) -> Void) {
         let shard = layout.shard(of: question.key.hash)
-        // An older home would close its link. The asker then takes a path on which it is told why.
-        guard question.operation?.isOfGroups != true || hasPieces else { return completion(nil) }
         guard owner(shard) === loop else {
             let caller = NIOLoopBound(completion, eventLoop: loop.loop)
             return loop.handOver(to: owner(shard)) { [home = loop] owner in

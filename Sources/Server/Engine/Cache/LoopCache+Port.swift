@@ -254,22 +254,7 @@ extension LoopCache: CachePort {
 
     /// Returns why this node must not serve the keys now.
     func refusal(of keys: @autoclosure () -> some Sequence<CacheKey>) -> CacheFailure? {
-        if !hasDatabases, keys().contains(where: \.isMarked) { return .noDatabases }
-        return loop.context.seals.refusal(of: Array(keys()))
-    }
-
-    var hasDatabases: Bool { has(.databases, from: ClusterMap.databaseLevel) }
-
-    /// The level follows within moments once every node has been met in a version that knows it.
-    func has(_ feature: PeerFeature, from level: UInt64) -> Bool {
-        guard loop.map.level < level else { return true }
-        return (loop.map.canGrow || loop.context.configuration.isNewCluster)
-            && loop.map.nodes.allSatisfy { isKnown(feature, to: $0.id) }
-    }
-
-    func isKnown(_ feature: PeerFeature, to node: NodeID) -> Bool {
-        let isJustRestored = loop.context.configuration.replica.isRestored && !loop.map.canGrow
-        return node == loop.context.node || loop.peerVersions[node].map { $0 >= feature.version } ?? isJustRestored
+        loop.context.seals.refusal(of: Array(keys()))
     }
 
     var confirmingReplicas: Int { (loop.map.shards.lazy.map(\.voters.count).min() ?? 1) / 2 }

@@ -36,17 +36,13 @@ extension LoopCache {
         cache.followed.withLock { followed in
             followed[number] = own
             let all = PrefixSubscription.covering(followed.values.flatMap { $0 })
-            for stripe in stripes { stripe.requestor.withLock { $0.subscriber.want(all, withCauses: hasPieces) } }
+            for stripe in stripes { stripe.requestor.withLock { $0.subscriber.want(all, withCauses: true) } }
         }
         restsUntil = .zero
     }
 
-    /// A home of an older version reports nothing, and is not waited for.
     func answerSubscribers() {
-        let isReady = cache.stripes.allSatisfy { stripe in
-            let (isConfirmed, home) = stripe.requestor.withLock { ($0.subscriber.isConfirmed, $0.home) }
-            return isConfirmed || home.map { loop.peerVersions.maySupport(.changeFeeds, at: $0) } == false
-        }
+        let isReady = cache.stripes.allSatisfy { stripe in stripe.requestor.withLock { $0.subscriber.isConfirmed } }
         if isReady { for waiter in exchange(&subscribing, with: []) { waiter.ready() } }
     }
 

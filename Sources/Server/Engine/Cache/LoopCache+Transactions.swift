@@ -18,12 +18,10 @@ extension LoopCache {
         completion: @escaping (CacheTransactionResult) -> Void
     ) {
         var refusal = refusal(of: commit.steps.map(\.key))
-        for step in commit.steps {
-            for operation in step.operations where operation.needsCollectionLevel {
-                refusal = refusal ?? obstacle(to: operation)
-                // At the newest level, the key's further operations have no other obstacle.
-                if operation.isOfCollection, hasPieces { break }
-            }
+        if let lack = lackOfCollections,
+            commit.steps.contains(where: { $0.operations.contains(where: \.isOfCollection) })
+        {
+            refusal = refusal ?? lack
         }
         if let refusal {
             if let hold { release(hold) }
@@ -78,9 +76,7 @@ extension LoopCache {
         coordinate { $0.renew(hold, deadline: $1 + time, now: $1, into: &$2) }
     }
 
-    var maxTransactionKeys: Int { hasPieces ? coordinator.configuration.maxKeys : EntrySize.largest.keys }
-
-    var hasPieces: Bool { has(.pieces, from: ClusterMap.pieceLevel) }
+    var maxTransactionKeys: Int { coordinator.configuration.maxKeys }
 
     func isLogged(_ key: CacheKey) -> Bool { cache.durability(nil, of: key).isLogged }
 
@@ -91,7 +87,6 @@ extension LoopCache {
     /// Runs on each tick of the loop.
     func tickTransactions() {
         guard !coordinator.isIdle else { return }
-        coordinator.reach = reach
         coordinate { $0.tick(now: $1, into: &$2) }
     }
 
@@ -151,18 +146,7 @@ extension LoopCache {
         _ completion: @escaping (TransactionResult) -> Void
     ) {
         let token = transactionCallers.insert(completion)
-        coordinator.reach = reach
-        coordinator.hasPieces = hasPieces
         coordinate { $0.begin(task, token: token, deadline: deadline, now: $1, into: &$2) }
-    }
-
-    /// The feature level rises within moments once all nodes run this program, unless the cluster still has the ten
-    /// minutes in which it can go back to level 1.
-    private var reach: TransactionCoordinator.Reach {
-        guard loop.map.level < ClusterMap.transactionLevel else { return .full }
-        guard loop.map.canGrow || loop.context.configuration.isNewCluster else { return .oneKey }
-        let isCommon = loop.map.nodes.allSatisfy { $0.state == .down || isKnown(.transactions, to: $0.id) }
-        return isCommon ? .starting : .oneKey
     }
 
     /// A hit is answered at once, and a caller may come back from its completion. The outermost call carries out what

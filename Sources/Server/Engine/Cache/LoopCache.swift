@@ -112,7 +112,7 @@ package final class LoopCache {
             return (requestor.lines.summary, requestor.member, requestor.epoch, requestor.home)
         }
         if let from, let home, !effects.send.isEmpty {
-            effects.adapt(toPeerVersion: home == loop.context.node ? .max : loop.peerVersions[home] ?? 0)
+            effects.joinSets()
             for request in effects.send { send(request, shard: stripe.shard, from: from, epoch: epoch, to: home) }
         }
         if cache.trackers.load(ordering: .relaxed) > 0 { tellTrackers(effects, of: stripe) }
@@ -143,13 +143,13 @@ package final class LoopCache {
         if home == loop.context.node {
             loop.step(shard, .cache(.request(from: from, epoch, request)))
         } else {
-            loop.enqueue(.cacheRequest(shard, from: from, epoch, naming(request, shard, for: home)), to: home)
+            loop.enqueue(.cacheRequest(shard, from: from, epoch, naming(request, shard)), to: home)
             loop.scheduleTurn()
         }
     }
 
-    private func naming(_ request: HomeRequest, _ shard: ShardID, for home: NodeID) -> HomeRequest {
-        guard case .read = request, loop.peerVersions.supports(.storedReads, at: home) else { return request }
+    private func naming(_ request: HomeRequest, _ shard: ShardID) -> HomeRequest {
+        guard case .read = request else { return request }
         let least = loop.context.configuration.replica.home.longValueBytes
         return loop.trusted(shard)?.replica.state.cache.store.naming(request, fromBytes: least) ?? request
     }

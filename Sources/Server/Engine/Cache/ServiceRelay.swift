@@ -9,29 +9,21 @@ import SynclineStorage
 /// Carries what the nodes' script stores or hubs of channels tell each other. Any thread may call it.
 package struct ServiceRelay: RelayPeers {
     unowned let context: NodeContext
-    private let feature: PeerFeature
     private let wrap: @Sendable ([UInt8]) -> PeerMessage
 
     package static func scripts(of context: NodeContext) -> ServiceRelay {
-        ServiceRelay(context: context, feature: .transactions) { .scripts($0) }
+        ServiceRelay(context: context) { .scripts($0) }
     }
 
     package static func channels(of context: NodeContext) -> ServiceRelay {
-        ServiceRelay(context: context, feature: .collections) { .channels($0) }
+        ServiceRelay(context: context) { .channels($0) }
     }
 
-    /// The other nodes that are connected and know these messages.
     var reachable: [NodeID] {
-        context.map.nodes.map(\.id).filter { node in
-            guard node != context.node, let known = context.addresses.find(node) else { return false }
-            return known.isConnected && known.level >= ClusterMap.level(ofPeerVersion: feature.version)
-        }
+        context.map.nodes.map(\.id).filter { $0 != context.node && context.addresses.find($0)?.isConnected == true }
     }
 
-    var awaited: [NodeID] {
-        let level = ClusterMap.level(ofPeerVersion: feature.version)
-        return context.awaitedPeers.filter { context.addresses.find($0)?.level ?? level >= level }
-    }
+    var awaited: [NodeID] { context.awaitedPeers }
 
     var timeout: Interval { context.requestTimeout }
 
@@ -40,8 +32,6 @@ package struct ServiceRelay: RelayPeers {
     func send(_ message: [UInt8], to node: NodeID) {
         context.loops[0].post(
             .perform { loop in
-                // An older node would close the link on a message that it does not know.
-                guard loop.peerVersions.supports(feature, at: node) else { return }
                 loop.enqueue(wrap(message), to: node)
                 loop.scheduleTurn()
             }

@@ -26,19 +26,10 @@ extension NodeAdministrator {
 
     package func leaders(of shards: [ShardID]) async -> [ShardID: ShardLead] {
         guard !shards.isEmpty else { return [:] }
-        let (map, first) = (context.map, context.loops[0])
+        let map = context.map
         let nodes = Set(shards.flatMap { map[$0].holders + map[$0].leaving })
         let answers: [NodeID: [ShardLead]] = await ask(nodes.map { ($0, .leads) })
-        // An older node cannot be asked, so the router's last knowledge stands in for it.
-        let guessed = try? await first.loop.submit {
-            shards.compactMap { shard -> ShardLead? in
-                guard let leader = first.router.leader(of: shard), let version = first.peerVersions[leader] else {
-                    return nil
-                }
-                return version < PeerFeature.growth.version ? ShardLead(shard: shard, leader: leader) : nil
-            }
-        }.get()
-        let leads = (answers.values.joined() + (guessed ?? [])).map { ($0.shard, $0) }
+        let leads = answers.values.joined().map { ($0.shard, $0) }
         return Dictionary(leads) { $0.term >= $1.term ? $0 : $1 }
     }
 

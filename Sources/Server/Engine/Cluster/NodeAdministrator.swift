@@ -77,7 +77,7 @@ package final class NodeAdministrator: NodeAdministration {
         guard let keyShards = context.configuration.replica.firstKeyShards, status.uptimeMilliseconds < 5_000 else {
             return false
         }
-        guard map.canGrow else { return status.members.allSatisfy(\.isConnected) }
+        guard map.isFormed else { return status.members.allSatisfy(\.isConnected) }
         return map.slotsToMove > 0 || !map.firstLayout(keyShards: keyShards).isEmpty
     }
 
@@ -105,7 +105,8 @@ package final class NodeAdministrator: NodeAdministration {
                 served: known?.served ?? told.map { ServiceSet(rawValue: $0.served) }
             )
             (member.membership, member.copies) = (node.state, copies[node.id] ?? 0)
-            member.level = map.canGrow ? told?.level ?? known?.level : known?.level
+            // Only a program of the newest level gets a link.
+            member.level = known == nil ? told?.level : ClusterMap.newestLevel
             member.zone = node.zone?.description
             member.weight = Double(registered.weight) / Double(NodeWeight.one.perMille)
             return (node.id, member)

@@ -32,16 +32,6 @@ enum PeerQuestion: Sendable, ByteCodable {
         }
     }
 
-    /// What a peer must support to understand the question.
-    var requiredFeature: PeerFeature {
-        switch self {
-        case .report, .findLocks, .drain, .assignLeader, .echo: .questions
-        case .leads: .growth
-        case .bodies: .bodyRepair
-        case .largestKeys, .activity: .activity
-        }
-    }
-
     func encode(into writer: inout ByteWriter) {
         switch self {
         case .report: writer.put(Byte(1))

@@ -120,9 +120,9 @@ extension ShardLoop {
         hosted[Int(shard.rawValue)].flatMap { $0.replica.isTrusted() ? $0 : nil }
     }
 
-    /// Returns the other voters that are linked and can be asked for bodies.
+    /// Returns the other voters that are linked.
     func peersWithBodies(of shard: ShardID) -> [NodeID] {
         let voters = hosted[Int(shard.rawValue)]?.replica.raft.membership.voters.map(\.node) ?? []
-        return voters.filter { peerVersions.supports(.bodyRepair, at: $0) }
+        return voters.filter { peerVersions[$0] != nil }
     }
 }

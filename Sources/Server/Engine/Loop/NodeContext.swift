@@ -25,8 +25,6 @@ package final class NodeContext: @unchecked Sendable {
         get { newestMap.withLock { $0 } }
         set { newestMap.withLock { $0 = newValue } }
     }
-    /// Whether the cluster has reached feature level 7.
-    package var isUpgraded: Bool { newestMap.withLock { $0.level >= ClusterMap.pieceLevel } }
     private let newestMap: Mutex<ClusterMap>
     let mapWatchers = MapWatchers()
     package let addresses = MemberAddresses()

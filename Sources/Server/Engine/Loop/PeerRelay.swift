@@ -21,13 +21,7 @@ package final class PeerRelay: Sendable {
     }
 
     package func peerConnected(_ peer: NodeID, info: PeerInfo) {
-        addresses.note(
-            peer,
-            client: info.clientAddress,
-            http: info.httpAddress,
-            served: info.served,
-            version: info.version
-        )
+        addresses.note(peer, client: info.clientAddress, http: info.httpAddress, served: info.served)
         loops[0].peerConnected(peer, version: info.version)
         loops[0].upkeep?.membership.connected(peer, mapVersion: info.mapVersion)
         for loop in loops.dropFirst() { loop.post(.peerConnected(peer, version: info.version)) }
@@ -52,7 +46,7 @@ package final class PeerRelay: Sendable {
     /// A founder that has never come turns out to be in an older cluster. Its silence was no proof that there was none.
     private func meetRival(at peer: NodeID, _ cluster: [UInt8], born: UInt64) {
         let (identity, met) = (directory.identity, directory.peers.memory.met)
-        guard !context.map.canGrow, !context.configuration.isClusterIDGiven, born < directory.lineage.born,
+        guard !context.map.isFormed, !context.configuration.isClusterIDGiven, born < directory.lineage.born,
             !met.contains(where: { $0.node == peer }), let name = context.map.name(of: peer)
         else { return }
         // Without a peer, a shard with several replicas has committed nothing.

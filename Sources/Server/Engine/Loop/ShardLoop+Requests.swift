@@ -119,10 +119,7 @@ extension ShardLoop: RequestPort {
 
     private func route(_ request: RoutedRequest, to node: NodeID) {
         guard node == context.node else {
-            if let reply = request.request.replyInPlaceOfPeer(
-                version: peerVersions[node],
-                isLeader: router.leader(of: request.shard) == node
-            ) {
+            if let reply = request.request.replyInPlaceOfPeer(node, among: peerVersions) {
                 return router.receive(
                     reply,
                     shard: request.shard,

@@ -98,8 +98,6 @@ extension ShardLoop {
     private func send(_ report: StoreReport, of hosted: HostedReplica, now: Instant, to isTold: (NodeID) -> Bool) {
         hosted.store.sent = report
         hosted.store.sentAt = now
-        for peer in peerVersions.keys where peerVersions.supports(.storeReports, at: peer) && isTold(peer) {
-            enqueue(.store(report), to: peer)
-        }
+        for peer in peerVersions.keys where isTold(peer) { enqueue(.store(report), to: peer) }
     }
 }

@@ -119,7 +119,7 @@ package final class ShardLoop: @unchecked Sendable {
         loop.preconditionInEventLoop()
         upkeep?.membership.start()
         if index == 0 { placeStore() }
-        if map.canGrow { follow(map) }
+        if map.isFormed { follow(map) }
         let interval = TimeAmount.nanoseconds(Int64(context.configuration.tickInterval.nanoseconds))
         ticks = loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in self.tick() }
     }
@@ -315,7 +315,7 @@ package final class ShardLoop: @unchecked Sendable {
         let earlier = exchange(&lastPeerVersions[node], with: version)
         if isDowngraded(node, from: earlier) { discardMessages(to: node) }
         peerVersions[node] = version
-        upkeep?.peerConnected(node, version: version)
+        upkeep?.peerConnected(node)
         if index == 0 { context.onChannels(nil, node) }
         for case .some(let replica) in hosted { step(replica.shard, .peerConnected(node, version: version)) }
         WatchTable.review(on: self)

@@ -11,22 +11,19 @@ package final class MemberAddresses: Sendable {
         var http: String?
         package var isConnected: Bool
         var served: ServiceSet
-        /// The node's feature level, as far as the version of the link tells.
-        var level: UInt64
     }
 
     private let table = Mutex<[NodeID: Known]>([:])
 
     package func find(_ node: NodeID) -> Known? { table.withLock { $0[node] } }
 
-    package func note(_ node: NodeID, client: String, http: String, served: UInt8, version: UInt16 = .max) {
+    package func note(_ node: NodeID, client: String, http: String, served: UInt8) {
         table.withLock {
             $0[node] = Known(
                 client: client.isEmpty ? nil : client,
                 http: http.isEmpty ? nil : http,
                 isConnected: true,
-                served: ServiceSet(rawValue: served),
-                level: ClusterMap.level(ofPeerVersion: version)
+                served: ServiceSet(rawValue: served)
             )
         }
     }

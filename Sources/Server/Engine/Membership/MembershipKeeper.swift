@@ -56,13 +56,13 @@ package final class MembershipKeeper {
             )
             note(told, of: hello.node)
         }
-        if loop.map.canGrow { actOnMap() }
+        if loop.map.isFormed { actOnMap() }
     }
 
     // MARK: Taking maps
 
     func offer(_ map: ClusterMap) {
-        guard map.version > offeredVersion, map.canGrow, map.shards.count == loop.map.shards.count else { return }
+        guard map.version > offeredVersion, map.isFormed, map.shards.count == loop.map.shards.count else { return }
         (offeredVersion, waiting) = (map.version, map)
         storeNext()
     }
@@ -81,7 +81,7 @@ package final class MembershipKeeper {
     /// began it, so an older map after a restart does no harm. Only the first one has to be on disk.
     private func stored(_ map: ClusterMap, _ failure: StorageError?) {
         if let failure { context.log.warning("the cluster map could not be stored", metadata: ["error": "\(failure)"]) }
-        guard failure == nil || loop.map.canGrow else {
+        guard failure == nil || loop.map.isFormed else {
             waiting = waiting ?? map
             loop.loop.assumeIsolated().scheduleTask(in: .seconds(5)) { self.storeAgain() }
             return
@@ -122,7 +122,7 @@ package final class MembershipKeeper {
 
     /// At level 1 the links follow `peers` alone, unless the other node is at level 2 already.
     private func note(_ told: AddressBook.Announcement, of node: NodeID) {
-        guard addresses.note(told, of: node), loop.map.canGrow || told.mapVersion > 0 else { return }
+        guard addresses.note(told, of: node), loop.map.isFormed || told.mapVersion > 0 else { return }
         context.links.setPeers(addresses.peers(in: loop.map))
     }
 
@@ -139,13 +139,12 @@ package final class MembershipKeeper {
     }
 
     func sendMap(to nodes: [NodeID]) {
-        guard loop.map.canGrow else { return }
+        guard loop.map.isFormed else { return }
         for node in nodes { send(.map(loop.map), to: node) }
     }
 
-    /// An older node would close the link on a message that it does not know.
     private func send(_ message: PeerMessage, to node: NodeID) {
-        guard loop.peerVersions.supports(loop.map.requiredFeature, at: node) else { return }
+        guard loop.peerVersions[node] != nil else { return }
         loop.enqueue(message, to: node)
         loop.scheduleTurn()
     }
@@ -162,7 +161,7 @@ package final class MembershipKeeper {
                 sendMap(to: loop.peerVersions.keys)
             }
         }
-        guard loop.map.canGrow else { return }
+        guard loop.map.isFormed else { return }
         let moves = context.moves.withLock { $0.values.flatMap { $0 } }
         let hasEnded =
             moves.contains { $0.isComplete && !reportedMoves.contains($0) }
@@ -198,24 +197,18 @@ package final class MembershipKeeper {
         )
         (report.hasRoom, report.isDone, report.moves) = (hasRoom, isDone, moves)
         let total = loop.cache.statistics.writes
-        let writes = UInt32(clamping: total - exchange(&reportedWrites, with: total))
-        report.cacheWrites = writes
+        report.cacheWrites = UInt32(clamping: total - exchange(&reportedWrites, with: total))
         reportedMoves = moves
         reportedSlots = loop.cache.newsOfSlots
         report.slots = reportedSlots
-        let needsRoom = context.cache.census.withLock { $0.mostBytes } > context.configuration.replica.maxCacheBytes / 2
-        report.needsRoom = needsRoom
+        let mostBytes = context.cache.census.withLock { $0.mostBytes }
+        report.needsRoom = mostBytes > context.configuration.replica.maxCacheBytes / 2
         let room = room
         report.room = room
         nextReport = now + context.configuration.reportInterval
         loop.step(.system, .cluster(.report(from: context.node, report)))
         for node in loop.map[.system].holders + loop.map[.system].leaving {
-            report.zone = loop.peerVersions.supports(.zones, at: node) ? context.configuration.zone : nil
-            report.cacheWrites = loop.peerVersions.supports(.writeReports, at: node) ? writes : 0
-            let movesSlots = loop.peerVersions.supports(.slotMoves, at: node)
-            report.slots = movesSlots ? reportedSlots : []
-            report.needsRoom = movesSlots && needsRoom
-            report.room = loop.peerVersions.supports(.roomReports, at: node) ? room : nil
+            report.room = loop.peerVersions.isUpgraded(node) ? room : nil
             send(.report(report), to: node)
         }
     }

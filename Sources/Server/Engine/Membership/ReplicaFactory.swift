@@ -59,7 +59,6 @@ struct ReplicaFactory: Sendable {
             electionMax: configuration.raft.electionMax
         )
         configuration.raft.patience = min(configuration.raft.patience, most)
-        if model.isNewCluster { configuration.upgradeDelay = .zero }
         return configuration
     }
 }

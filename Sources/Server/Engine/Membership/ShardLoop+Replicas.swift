@@ -42,7 +42,7 @@ extension ShardLoop {
             let shard = replica.shard
             if let record = deletion(of: shard) {
                 delete(shard, record)
-            } else if old[shard] != newer[shard] || old.layout != newer.layout || !old.canGrow
+            } else if old[shard] != newer[shard] || old.layout != newer.layout || !old.isFormed
                 || old.version == newer.version
             {
                 step(shard, .cluster(.map(newer)))
@@ -112,7 +112,7 @@ extension ShardLoop {
             if case .heartbeat = message { replica.restsUntil = rest }
             return
         }
-        guard map.canGrow, !copies.clearing.contains(shard),
+        guard map.isFormed, !copies.clearing.contains(shard),
             case .record(let record) = ReplicaDecision.on(
                 message,
                 to: number,

@@ -34,8 +34,7 @@ package struct EngineConfiguration: Sendable {
     package private(set) var registration: Registration
     package var zone: Zone?
     package var peers: [PeerAddress] = []
-    /// Whether the cluster needs no time in which it could go back to an older program.
-    package var isNewCluster: Bool
+    private let isNewCluster: Bool
     package var isClusterIDGiven = false
 
     /// The model of each replica. Only that of the system shard keeps its `firstMap` and `proposedPlacement`.

@@ -22,15 +22,11 @@ struct OpenQuestions {
 }
 
 extension ShardLoop {
-    /// An older node would close the link on a message that it does not know.
-    func canAsk(_ node: NodeID) -> Bool {
-        node == context.node || peerVersions.supports(.questions, at: node)
-    }
-
+    func canAsk(_ node: NodeID) -> Bool { node == context.node || peerVersions[node] != nil }
 }
 
 extension NodeContext {
-    /// Any thread may call it. The answer is empty if the peer is gone, too old or too slow.
+    /// Any thread may call it. The answer is empty if the peer is gone or too slow.
     func ask(
         _ node: NodeID,
         _ question: PeerQuestion,
@@ -69,7 +65,7 @@ extension NodeUpkeep {
         within timeout: Interval,
         completion: @escaping @Sendable ([UInt8]) -> Void
     ) {
-        guard loop.peerVersions.supports(question.requiredFeature, at: node) else { return completion([]) }
+        guard loop.peerVersions[node] != nil else { return completion([]) }
         questions.ticket += 1
         let ticket = questions.ticket
         questions.waiting[ticket] = completion

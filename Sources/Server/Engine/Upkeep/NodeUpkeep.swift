@@ -40,9 +40,9 @@ package final class NodeUpkeep {
         service = ServiceWatch(shards: loop.router.shardCount, patience: loop.router.configuration.requestTimeout)
     }
 
-    func peerConnected(_ node: NodeID, version: UInt16) {
-        health.connected(node, version: version)
-        links.connected(node, version: version)
+    func peerConnected(_ node: NodeID) {
+        health.connected(node)
+        links.connected(node)
         failover.noteNewLink()
         loop.tellSeals(to: node)
     }
@@ -64,7 +64,7 @@ package final class NodeUpkeep {
         askForEchoes(now)
         context.vitals.isLoaded = links.isLoaded(now: now)
         let hasLease = loop.cache.keeper?.own(now: now) != nil
-        service.note(served: links.served + shardsOfOlderPeers, hasLease: hasLease, now: now)
+        service.note(served: links.served, hasLease: hasLease, now: now)
     }
 
     private func askForEchoes(_ now: Instant) {
@@ -93,12 +93,5 @@ package final class NodeUpkeep {
         else { return }
         loop.enqueue(.pulse(answer), to: node)
         loop.scheduleTurn()
-    }
-
-    /// An older program does not tell what it serves, so it is trusted with all that it might lead.
-    private var shardsOfOlderPeers: [ShardID] {
-        loop.peerVersions.keys.filter { !loop.peerVersions.supports(.pulses, at: $0) }.flatMap { peer in
-            loop.map.shardIDs.filter { loop.map[$0].lists(peer) }
-        }
     }
 }

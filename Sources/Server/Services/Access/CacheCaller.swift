@@ -252,7 +252,6 @@ package final class CacheCaller {
 
     /// Why there can be no keyspace events, if there cannot.
     package var lackOfKeyEvents: Problem? {
-        if let lack = port.lackOfUpgrade(for: "keyspace events") { return Problem(lack) }
         // Only Redis knows when the keys expire that are left to it.
         let text = "Syncline has no keyspace events while Redis is its backing store"
         return port.lackOfCollections.map { _ in Problem(.unsupported, text) }

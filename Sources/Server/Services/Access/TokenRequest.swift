@@ -70,8 +70,7 @@ extension Problem {
             self.init(.limit, "principal '\(name)' already has \(Principal.maxTokens) tokens; revoke one first")
         case .tableFull: self.init(.limit, "the table of principals is full; revoke some or shorten their grants")
         case .olderNode:
-            let reason = "the first token can be made once every node of shard 0 is up in a version that knows tokens"
-            self.init(.unavailable, "\(reason), and a grant for a database needs feature level 5; nothing was done")
+            self.init(.unavailable, "the first token can be made once every node of shard 0 is up; nothing was done")
         }
     }
 }

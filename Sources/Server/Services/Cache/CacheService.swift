@@ -82,10 +82,6 @@ package final class CacheService {
             hub.publish(message, on: loop, completion: completion)
         case .subscriptions(let question):
             guard let host, let hub = host.channels else { return completion(.failed(.unanswered)) }
-            if question.isOfNewLevel, let lack = port.lackOfUpgrade(for: "sharded channels") {
-                guard case .receivers(let topic) = question else { return completion(.failed(Problem(lack))) }
-                return completion(.count(UInt64(hub.receivers(of: topic))))
-            }
             hub.ask(question, for: host.accessContext.login, on: loop, completion: completion)
         case .keys(let pattern, let database): KeyWalk(self, database, KeyFilter(pattern, isShown), completion).next(0)
         case .randomKey(let database): anyKey(CacheScan(cursor: port.randomCursor(), in: database), isShown, completion)
@@ -138,7 +134,6 @@ package final class CacheService {
             switch result {
             case .committed(let outcomes): completion(.answered(outcomes[0].answers[0], version: outcomes[0].version))
             case .refused(.outOfMemory): refuse(.outOfMemory)
-            case .refused(.needsUpgrade): completion(.failed(.needsUpgrade(for: "commands of this size")))
             case .refused, .conflict: refuse(.operationTooLong)
             case .failed(let failure): completion(.failed(failure))
             }
@@ -181,9 +176,7 @@ package final class CacheService {
             return CacheWriteBatch(writes, self, completion).begin()
         }
         run(RequestTransaction(requests: [.setAll(writes, onlyIfNew: false)]), nil) { [self] result in
-            guard case .failed(let problem) = result, problem.kind == .tooLarge || problem.kind == .upgradeFirst else {
-                return completion(result)
-            }
+            guard case .failed(let problem) = result, problem.kind == .tooLarge else { return completion(result) }
             CacheWriteBatch(writes, self, completion).begin()
         }
     }

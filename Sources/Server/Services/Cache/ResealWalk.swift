@@ -49,7 +49,7 @@ final class ResealWalk {
             case .failure(let failure): obstacle = Problem(failure)
             case .success(let found):
                 keys = found.keys.filter(port.covers)
-                let next = found.next == 0 && port.hasDatabases ? (number + 1) % UInt64(CacheDatabase.count) : number
+                let next = found.next == 0 ? (number + 1) % UInt64(CacheDatabase.count) : number
                 page = ResealPage(next: next * Self.databaseUnit + found.next, checked: keys.count)
             }
             advance()

@@ -23,15 +23,6 @@ package enum ChannelQuestion: Sendable, Equatable {
     case patterns
     /// The number that PUBLISH would return.
     case receivers(Topic)
-
-    /// Whether only nodes of feature level 7 understand it.
-    var isOfNewLevel: Bool {
-        switch self {
-        case .channels(_, let areSharded), .subscribers(_, let areSharded): areSharded
-        case .patterns: false
-        case .receivers: true
-        }
-    }
 }
 
 /// A channel or a pattern of channels.

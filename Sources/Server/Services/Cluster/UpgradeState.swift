@@ -18,23 +18,10 @@ package struct UpgradeState: Sendable {
     init(level: UInt64, _ overview: ClusterOverview) {
         self.level = level
         nodes = overview.nodes.map { Node(name: $0.member.name, version: $0.report?.version, level: $0.member.level) }
-        let members = overview.nodes.map(\.member).filter {
-            $0.membership != .down || level >= ClusterMap.transactionLevel && $0.level == level
+        let away = overview.nodes.map(\.member).filter {
+            !$0.isConnected && ($0.membership != .down || level >= ClusterMap.transactionLevel && $0.level == level)
         }
-        let older = members.filter { $0.isConnected && $0.level ?? 0 <= level }
-        let away = members.filter { !$0.isConnected }
-        let reasons =
-            older.map { "\($0.name) to be restarted with the newer program" }
-            + away.map { "\($0.name) to answer, or to be left out" }
-        waitsFor =
-            if level >= ClusterMap.newestLevel {
-                nil
-            } else if reasons.isEmpty {
-                level >= ClusterMap.growingLevel
-                    ? "the next reports of the nodes"
-                    : "an operator to finish the upgrade, or all nodes to stay connected for 10 min"
-            } else {
-                reasons.joined(separator: "; ")
-            }
+        let reasons = away.map { "\($0.name) to answer, or to be left out" }.joined(separator: "; ")
+        waitsFor = level >= ClusterMap.newestLevel ? nil : away.isEmpty ? "the next reports of the nodes" : reasons
     }
 }

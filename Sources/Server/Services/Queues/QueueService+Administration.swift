@@ -167,15 +167,7 @@ extension QueueService {
         _ timeout: Interval?,
         _ completion: @escaping Completion
     ) {
-        let failed: Completion = { result in
-            guard case .failed(let response) = result, response.awaitsUpgrade, settings.perKey > 0 else {
-                return completion(result)
-            }
-            var older = settings
-            older.perKey = 0
-            self.create(name, older, labels, timeout, completion)
-        }
-        change(.create(name, settings, labels), timeout, failed) { view in
+        change(.create(name, settings, labels), timeout, completion) { view in
             var wanted = settings
             wanted.lanes = view.settings.lanes
             guard wanted == view.settings else { return completion(.stats(view)) }

@@ -231,12 +231,7 @@ final class Receiving {
     // MARK: Answers
 
     private func take(_ response: Response, lane: Int) {
-        guard case .queue(let answer) = response else {
-            guard response.awaitsUpgrade, !isRecall, receive.terms.take() != nil else {
-                return failures.append(response)
-            }
-            return mustBeginAnew = true
-        }
+        guard case .queue(let answer) = response else { return failures.append(response) }
         switch answer.response {
         case .received(let deliveries):
             taken += UInt64(deliveries.count)

@@ -69,7 +69,6 @@ final class LoneAttempt {
     private func hasRead(_ result: ConsistentReadResult) -> Bool {
         switch result {
         case .found: return true
-        case .refused(.needsUpgrade): beginAgain()
         // The keys were counted before, so it is their values that are too large.
         case .refused(.tooLarge): end(.failed(.tooManyReadValues(service.budget)))
         case .refused(let refusal): end(.failed(Problem(refusal)))
@@ -281,7 +280,6 @@ final class LoneAttempt {
             switch result {
             case .committed(let outcomes): next(outcomes)
             case .conflict(let key): beginAgain(lostAt: key)
-            case .refused(.needsUpgrade) where !steps.contains(where: \.isWrite): beginAgain()
             // A home bounds its answers and its work more narrowly than the node does.
             case .refused(.tooLarge)
             where !body.plan.forwarded.isEmpty && CacheTransaction(steps).validate() == nil:

@@ -136,11 +136,6 @@ extension Problem {
         case .tooLarge: self = .tooLargeTransaction
         case .tooManyMembers:
             self.init(.limit, "a transaction may change \(TransactionLimits.members) members; nothing was done")
-        case .needsUpgrade:
-            let text =
-                "several keys, and large transactions, need all nodes at this version (syncline cluster upgrade), and "
-                + "in a new cluster all founders must have started once; nothing was done"
-            self.init(.upgradeFirst, text)
         case .repeatedKey: self.init(.invalid, "a commit names a key twice; nothing was done")
         case .keyTooLong: self.init(CacheRefusal.keyTooLong)
         case .outOfMemory: self.init(CacheRefusal.outOfMemory)

@@ -19,7 +19,7 @@ extension DataDirectory {
     /// The map is durable on return, unless a newer one is there already. From the first map on, the programs of
     /// level 1 refuse the directory.
     package func store(_ map: ClusterMap) throws(StorageError) {
-        invariant(map.canGrow, "a map of level 1 comes from the settings")
+        invariant(map.isFormed, "a map of level 1 comes from the settings")
         try currentMap.withLock { current throws(StorageError) in
             guard map.version > current?.version ?? 0 else { return }
             try Self.write(map, in: path, files)
@@ -63,9 +63,7 @@ extension DataDirectory {
     }
 
     private static func write(_ map: ClusterMap, in path: String, _ files: FileSystem) throws(StorageError) {
-        // Programs below level 7 do not look at a map's level, so the file's version keeps them out.
-        let version = 1 + [ClusterMap.zoneLevel, ClusterMap.pieceLevel].count { map.level >= $0 }
-        let bytes = mapFormat.encode(as: UInt32(version)) { $0.put(map) }
+        let bytes = mapFormat.encode { $0.put(map) }
         try io { () throws(FileFailure) in try files.replaceFile(path + "/map", with: bytes) }
     }
 }

@@ -38,7 +38,7 @@ extension NodeIdentity {
     private static let maxQuotas = 64
 
     func encoded() -> [UInt8] {
-        Self.format.encode(as: member != nil ? nil : restoreID != nil ? 2 : 1) { writer in
+        Self.format.encode { writer in
             writer.raw(clusterID)
             writer.text(nodeName)
             writer.u32(shardCount)

@@ -9,11 +9,10 @@ struct ChecksummedFile {
     /// Messages call the file by this name.
     let name: String
 
-    /// A file that needs nothing of the newest version names an older one, so that older programs can read it.
-    func encode(as older: UInt32? = nil, _ content: (inout ByteWriter) -> Void) -> [UInt8] {
+    func encode(_ content: (inout ByteWriter) -> Void) -> [UInt8] {
         var writer = ByteWriter(capacity: FileSystem.sectorBytes)
         writer.raw(magic.utf8)
-        writer.u32(older ?? version)
+        writer.u32(version)
         content(&writer)
         writer.u32(Checksum.crc32c(writer.bytes))
         return writer.bytes
