@@ -110,8 +110,8 @@ package struct CacheTransacted: Sendable, Equatable {
 extension Problem {
     static let tooLargeTransaction = Problem(
         .tooLarge,
-        "a transaction may have \(TransactionLimits.keys) keys, or \(EntrySize.largest.keys) beside older nodes, and "
-            + "\(TransactionLimits.bytes >> 20) MiB, and its writes may return 8 MiB; nothing was done"
+        "a transaction may have \(TransactionLimits.keys) keys and \(TransactionLimits.bytes >> 20) MiB, "
+            + "and its writes may return 8 MiB; nothing was done"
     ).asOwnLimit
     static let tooManyValues = Problem(
         .tooLarge,
