@@ -210,6 +210,7 @@ struct HostileTests {
         let c = try await TestNode(hello("c"), peers: [address("a", 1)])
         let a = try await TestNode(hello("a"), peers: [address("b", c.port), address("c", 1)])
         try await eventually("it has tried again") { a.metrics.connectAttempts.value >= 6 }
+        #expect(a.recorder.connections.isEmpty && c.recorder.connections.isEmpty)
         #expect(try await a.isConnected(NodeID(name: "b")) == false)
         try await a.shutdown()
         try await c.shutdown()

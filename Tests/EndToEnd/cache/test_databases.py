@@ -11,7 +11,6 @@ from support.cache import ask, database, pipeline, refused, store
 from support.growth import begun
 from support.redis_server import redis_server
 
-DATABASES_LEVEL = 5
 USED = [0, 1, 10, 15]
 # As in support/redis_answers.py, a command that begins with `>` goes over a second connection, to another node.
 CONVERSATIONS = """
