@@ -339,7 +339,7 @@ let outer: [Target] = [
         "SettingsTests",
         ["Primitives", "Formats", "Secrets", "Wire", "Transport", "BackingStore", "Ports", "Settings"]
     ),
-    tests("EngineTests", cores + ["Telemetry", "Wire", "Storage", "Ports", "Settings", "Engine"]),
+    tests("EngineTests", cores + ["Telemetry", "Wire", "Storage", "Ports", "Settings", "Engine", "Simulator"]),
     // Only a test target may look inside other modules in every build.
     .testTarget(
         name: name("FrontEndSupport"),

@@ -76,7 +76,7 @@ struct StoreEvictionTests {
         #expect(digests("", "allkeys-lru", "volatile-lru", "a=allkeys-lru", "allkeys-lru,a=noeviction").count == 5)
     }
 
-    @Test("the oldest keys go in one entry before the store is full, but reads and reported hits protect")
+    @Test("the oldest keys go in one entry before the store is full, but reported uses protect, unlike mere reads")
     func leastRecentlyUsed() {
         var world = LoneHome(policies: "allkeys-lru")
         world.fill(100..<200)
@@ -86,7 +86,7 @@ struct StoreEvictionTests {
         world.squeeze(to: 10_200)
         #expect(world.index == 100)
         world.squeeze(to: 10_100)
-        #expect(world.gone(100..<200) == [101, 103, 104] && world.index == 101 && world.home.statistics.evictions == 3)
+        #expect(world.gone(100..<200) == [101, 102, 103] && world.index == 101 && world.home.statistics.evictions == 3)
     }
 
     @Test("volatile-ttl takes the keys that end first, and gives its share beside another policy")

@@ -10,11 +10,23 @@ import Testing
 @Suite("syncline cluster")
 struct ClusterCommandTests {
     private static let settings =
-        #"{"replicas":3,"moves":false,"moves_in":2,"moves_out":2,"move_bytes":67108864,"replace_after_ms":90000}"#
+        #"{"replicas":3,"moves":false,"moves_in":2,"moves_out":2,"move_bytes":67108864,"replace_after_ms":90000,"#
+        + #""key_shards":0}"#
 
-    private func member(_ name: String, _ membership: String?) -> String {
-        let more = membership.map { #","membership":"\#($0)","level":2,"copies":4"# } ?? ""
-        return #"{"name":"\#(name)","address":"\#(name):2","self":false,"connected":true\#(more)}"#
+    private func member(_ name: String, _ membership: String) -> String {
+        #"{"name":"\#(name)","address":"\#(name):2","self":false,"connected":true,"membership":"\#(membership)","#
+            + #""level":2,"weight":1,"copies":4}"#
+    }
+
+    /// Returns the fields that `/status` and `/v1/cluster` share.
+    private func view(_ nodes: [String], level: Int = 7, missing: Int = 0, risks: String = "") -> String {
+        #""node":"a","version":"0.9.0","cluster_id":"c","ready":true,"nodes":[\#(nodes.joined(separator: ","))],"#
+            + #""level":\#(level),"map_version":9,"missing_copies":\#(missing),"zone_risks":[\#(risks)],"#
+            + #""settings":\#(Self.settings),"slots":[{"slot":0,"shard":1,"wanted":1}]"#
+    }
+
+    private func sample(_ view: String) throws -> NodeSample.Status {
+        try decoded(#"{\#(view),"incarnation":1,"time_ms":0,"shards":[]}"#)
     }
 
     private func decoded<Value: Decodable>(_ text: String) throws -> Value {
@@ -24,7 +36,9 @@ struct ClusterCommandTests {
     @Test("settings are read with their units, and what status shows can be set again")
     func assignments() throws {
         let shown = ClusterAssignment.text(try decoded(Self.settings))
-        #expect(shown == "replicas=3 moves=off moves-in=2 moves-out=2 move-bytes=64MiB replace-after=90s")
+        #expect(
+            shown == "replicas=3 moves=off moves-in=2 moves-out=2 move-bytes=64MiB replace-after=90s key-shards=auto"
+        )
         #expect(try ClusterAssignment.body(shown.split(separator: " ").map(String.init)) == Self.settings)
         #expect(try ClusterAssignment.body(["key-shards=auto"]) == #"{"key_shards":0}"#)
         #expect(throws: (any Error).self) { try ClusterAssignment.body(["key-shards=0"]) }
@@ -49,37 +63,29 @@ struct ClusterCommandTests {
         #expect(ClusterTool.message(for: error).contains(complaint))
     }
 
-    @Test("status shows the members and the moves, and dashes for what an older node does not tell")
+    @Test("status shows the members and the moves")
     func status() throws {
-        let start = #"{"cluster_id":"c","node":"a","ready":true,"not_ready":[],"shards":0,"#
-        func lines(_ rest: String) throws -> [String] {
-            ClusterCommand.Status.text(try decoded(start + rest), [], style: Style(isOn: false)).split(separator: "\n")
-                .map { $0.split(separator: " ").joined(separator: " ") }
-        }
-        #expect(try lines(#""nodes":[\#(member("a", nil))]}"#).last == "a connected 0 a:2 - - - - - -")
-        let formats = #""version":"0.9.0","formats":{"level":4,"rule_set":3,"peer_version":7}"#
-        #expect(
-            try lines(#""nodes":[],\#(formats)}"#)[1]
-                == "a runs version 0.9.0, which knows level 4, rule set 3, peer version 7"
-        )
         let move = #"{"shard":7,"arriving":["b"],"leaving":[],"percent":40,"waits_for":"b to receive its copy"}"#
-        let newer = try lines(
-            #""nodes":[\#(member("a", "draining"))],"level":2,"map_version":9,"missing_copies":2,"moves":[\#(move)],"#
-                + #""warnings":["No node is free."]}"#
+        let cluster: ClusterView = try decoded(
+            #"{\#(view([member("a", "draining")], level: 2, missing: 2)),"not_ready":[],"shards":0,"moves":[\#(move)],"#
+                + #""formats":{"level":4,"rule_set":3,"peer_version":7},"warnings":["No node is free."]}"#
         )
-        #expect(newer[1...2] == ["No node is free.", "level 2, map version 9, 2 copies are missing"])
-        #expect(newer[4] == "a connected 0 a:2 - - - draining 4 2" && newer.last == "7 b - 40% b to receive its copy")
+        let lines = ClusterCommand.Status.text(cluster, [], style: Style(isOn: false)).split(separator: "\n")
+            .map { $0.split(separator: " ").joined(separator: " ") }
+        #expect(
+            lines[1...3] == [
+                "No node is free.", "a runs version 0.9.0, which knows level 4, rule set 3, peer version 7",
+                "level 2, map version 9, 2 copies are missing",
+            ]
+        )
+        #expect(lines[7] == "a connected 0 a:2 - - - draining 4 2" && lines.last == "7 b - 40% b to receive its copy")
     }
 
     @Test("the doctor names nodes that are down, missing copies and an unfinished upgrade")
     func doctor() throws {
         func findings(_ states: String..., level: Int = 7, missing: Int = 0) throws -> [String] {
-            let nodes = states.enumerated().map { member("n\($0)", $1) }.joined(separator: ",")
-            let status: NodeSample.Status = try decoded(
-                #"{"node":"n0","version":"1","cluster_id":"c","incarnation":1,"ready":true,"shards":[],"#
-                    + #""nodes":[\#(nodes)],"level":\#(level),"missing_copies":\#(missing),"#
-                    + #""settings":\#(Self.settings)}"#
-            )
+            let nodes = states.enumerated().map { member("n\($0)", $1) }
+            let status = try sample(view(nodes, level: level, missing: missing))
             return MemberChecks.findings(status).map { "\($0.status) \($0.nodes) \($0.remedy?.prefix(6) ?? "")" }
         }
         #expect(try findings("active", "active", "active", "draining") == ["ok [] "])
@@ -96,15 +102,10 @@ struct ClusterCommandTests {
     @Test("the doctor names the zones, the shards that depend on one, and nodes without one")
     func zones() throws {
         func findings(_ layout: String, risks: String = "") throws -> [String] {
-            let nodes = layout.enumerated().map { number, zone in
+            let nodes: [String] = layout.enumerated().map { number, zone in
                 member("n\(number)", "active").dropLast() + (zone == "-" ? "}" : #","zone":"\#(zone)"}"#)
             }
-            let status: NodeSample.Status = try decoded(
-                #"{"node":"n0","version":"1","cluster_id":"c","incarnation":1,"ready":true,"shards":[],"#
-                    + #""nodes":[\#(nodes.joined(separator: ","))],"zone_risks":[\#(risks)],"#
-                    + #""settings":\#(Self.settings)}"#
-            )
-            return ZoneChecks.findings(status, shards: []).map {
+            return ZoneChecks.findings(try sample(view(nodes, risks: risks)), shards: []).map {
                 "\($0.status) \($0.nodes.joined()) \($0.remedy?.prefix(5) ?? "")"
             }
         }

@@ -3,38 +3,10 @@ import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRaftCore
 import SynclineReplica
+import SynclineSimulator
 import SynclineStorage
 
-/// A shard's log under the rules of a release, with a snapshot in that release's format from somewhere within it.
-struct OldLog {
-    var shard: ShardID
-    var isWrittenBack: Bool
-    var entries: [Entry] = []
-    var snapshot: [UInt8] = []
-
-    /// A file has the logs of all shards of a cluster, one after the other.
-    static func read(_ bytes: [UInt8]) throws -> [OldLog] {
-        var reader = ByteReader(bytes)
-        var logs: [OldLog] = []
-        while !reader.isAtEnd {
-            var log = try OldLog(shard: reader.read(), isWrittenBack: reader.read())
-            for index in 0..<(try reader.varint()) {
-                let (term, kind): (Term, EntryKind) = try (reader.read(), reader.read())
-                let payload = try reader.raw(Int(reader.varint()))
-                log.entries.append(Entry(term: term, index: LogIndex(index + 1), kind: kind, payload: payload))
-            }
-            log.snapshot = try reader.raw(Int(reader.varint()))
-            logs.append(log)
-        }
-        return logs
-    }
-
-    var limits: ShardLimits {
-        var limits = ShardLimits()
-        limits.isCacheWrittenBack = isWrittenBack
-        return limits
-    }
-
+extension OldLog {
     /// Covers the whole log, and its rest after the snapshot.
     func fingerprint() throws -> UInt64 {
         let loaded = try ShardState(decoding: snapshot, shard: shard, limits: limits)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Foundation
 import SynclinePrimitives
+import SynclineSimulator
 import SynclineTestSupport
 import Testing
 
@@ -32,7 +33,7 @@ struct ReleasedLogTests {
     func logs(rules: Int) throws {
         let scratch = try unpack("logs")
         for (name, hashes) in try noted("rules-\(rules)-") {
-            let logs = try OldLog.read(Array(Data(contentsOf: URL(filePath: "\(scratch.path)/\(name)"))))
+            let logs = try OldLog.clusters(in: Array(Data(contentsOf: URL(filePath: "\(scratch.path)/\(name)"))))[0]
             #expect(try [logs.reduce(0) { try StableHash.combine($0, $1.fingerprint()) }] == hashes, "\(name)")
         }
     }

@@ -29,6 +29,59 @@ struct RulesTests {
         }
     }
 
+    @Test("a replica on 0.14.0 gets no log under the newest rules, and catches up once it is upgraded")
+    func withheld() throws {
+        var pair = try ReplicaPair()
+        pair.connect(version: PeerVersion.newest)
+        let elected = pair.elect()
+        let leader = try #require(elected)
+        pair.pass(milliseconds: 50)
+        let last = pair.replicas[leader].raft.lastIndex
+        pair.connect(version: PeerVersion.previous)
+        #expect(throws: ReplicaPair.Unexpected.self) { try pair.ask(leader, Self.empty) }
+        pair.pass(milliseconds: 100)
+        #expect(pair.replicas[leader].raft.lastIndex > last && pair.replicas[1 - leader].raft.lastIndex == last)
+        pair.connect(version: PeerVersion.newest)
+        for _ in 0..<4 { pair.pass(milliseconds: 50) }
+        #expect(pair.replicas.map(\.state.queues.messageCount) == [1, 1])
+    }
+
+    @Test("a follower takes no snapshot under older rules, and names the leader of 0.14.0 that keeps them once")
+    func olderLeader() throws {
+        var configuration = ReplicaConfiguration(
+            shard: .system,
+            raft: RaftConfiguration(id: NodeID(1), founders: [NodeID(1), NodeID(2)])
+        )
+        configuration.snapshotLogBytes = 1
+        var replica = try Replica(
+            configuration: configuration,
+            recovered: RecoveredLog(),
+            snapshot: nil,
+            seed: 1,
+            now: .zero
+        )
+        func follow(_ command: ShardCommand) -> ReplicaEffects {
+            var effects = ReplicaEffects()
+            let last = replica.raft.lastIndex
+            let payload = CommandEnvelope(stamp: 0, request: .internal, command: command).encoded()
+            let append = AppendRequest(
+                term: Term(1),
+                previousIndex: last,
+                previousTerm: last == .zero ? .zero : Term(1),
+                entries: [Entry(term: Term(1), index: last.next, kind: .command, payload: payload)],
+                commit: last.next
+            )
+            replica.step(.peerConnected(NodeID(2), version: PeerVersion.previous), now: .zero, into: &effects)
+            replica.step(.message(from: NodeID(2), .append(append)), now: .zero, into: &effects)
+            replica.flush(now: .zero, into: &effects)
+            if let mark = effects.persistMark { replica.step(.persisted(mark: mark), now: .zero, into: &effects) }
+            return effects
+        }
+        let steps = [.rules(.release13), .queue(Self.empty), .rules(.previous)].map(follow)
+        #expect(steps.map(\.olderLeader) == [NodeID(2), nil, nil])
+        #expect(steps.map { $0.snapshotJob != nil } == [false, false, true])
+    }
+
     @Test("a node without a replica may be older than the rules, and is told of a repetition as of a duplicate")
     func repetitionForOlderNode() throws {
         var pair = try ReplicaPair()

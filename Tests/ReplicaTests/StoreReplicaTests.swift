@@ -59,14 +59,13 @@ struct StoreReplicaTests {
             #expect(shard.synchronise().replies.map(\.id.number) == answered)
             for (database, count) in zip(CacheDatabase.all, counts) {
                 let figures = CacheInformation.figures(KeyFigures(count: count), ShardTally(keys: count))
-                #expect(try shard.solo.answer(.cache(.count(database))) == .cache(.count(count)))
-                #expect(try shard.solo.answer(.cache(.count(database, isDetailed: true))) == .cache(figures))
+                #expect(try shard.solo.answer(.cache(.count(database))) == .cache(figures))
             }
             shard.solo.pass(milliseconds: 10)
         }
     }
 
-    @Test("queries of other databases come back from their bytes, and go to no older peer", arguments: [0, 15])
+    @Test("queries of other databases come back from their bytes", arguments: [0, 15])
     func queries(number: Int) throws {
         let database = CacheDatabase.all[number]
         for query in [

@@ -145,7 +145,7 @@ struct TransactionReplicaTests {
         let later = [TransactionStep(CacheKey("b"), [.add(1)])]
         #expect(solo.commit(.prepare(TransactionID(origin: 5, number: 2), decider: other, later)) == ["done"])
         let replies = solo.ask(.commit(.finish(id, isCommitted: true))).replies.map(\.reply)
-        #expect(replies.contains(.answer(.cache(.count(1)))))
+        #expect(replies.contains(.answer(.cache(.figures(KeyFigures(count: 1), ShardTally(keys: 1))))))
         #expect(replies.contains(.answer(.cache(.page([key], next: 0)))))
     }
 

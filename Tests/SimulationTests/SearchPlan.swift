@@ -149,6 +149,7 @@ struct SearchPlan: CustomTestStringConvertible {
         Self("hundred", seeds: 1, reaches: [.nodeJoined, .nodeRemoved, .copyBegun]),
         Self("rolling-upgrade", seeds: 12, reaches: [.upgradeTakenBack]),
         Self("late-founder", seeds: 14, reaches: [.commitDecided, .principalChanged], hitsPerSeed: [.levelRaised: 1]),
+        Self("old-log", seeds: 40, reaches: [.oldRulesOpened, .oldSnapshotOpened, .snapshotInstalled, .orderReceived]),
         Self("zones", seeds: 12, reaches: [.shardSpread, .zoneLostSafely]),
         Self(
             "founding",

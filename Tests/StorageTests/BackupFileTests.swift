@@ -18,6 +18,8 @@ struct BackupFileTests {
         isSalvaged: true
     )
 
+    init() { header.features = .init(level: 6, encryptedPrefixes: ["card:", ""]) }
+
     private func write(ids: [UInt64] = [5, 9], messages: UInt64 = 2) throws -> [UInt8] {
         let writer = try BackupWriter(path: path)
         let bodies = BackupRecord.bodies(ids.map { .init(id: $0, bytes: [UInt8($0)]) })
@@ -39,11 +41,9 @@ struct BackupFileTests {
         return content
     }
 
-    @Test("it reads back whole, and every changed, missing or added byte is noticed", arguments: [1, 2] as [UInt8])
-    mutating func damage(format: UInt8) throws {
-        if format == 2 { header.features = .init(level: 6, encryptedPrefixes: ["card:", ""]) }
+    @Test("it reads back whole, and every changed, missing or added byte is noticed")
+    func damage() throws {
         let bytes = try write()
-        #expect(bytes[BackupWriter.magic.count] == format)
         #expect(try read(bytes) == [1, 2, 5, 9])
         for place in bytes.indices {
             var changed = bytes

@@ -46,10 +46,10 @@ struct ReleasedFormatTests {
     ]
 
     @Test("bytes and bounds are those of the released version") func releasedFormat() {
-        #expect(formatPin(Samples.messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "dc646777 6a86830b")
+        #expect(formatPin(Samples.messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "dc646777 c2ce3934")
         #expect(formatPin(Samples.records, LogRecord.encode, LogRecord.init(decoding:)) == "2a7820bc e3d6d5e3")
         #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "9d5b096 e633cf94")
-        #expect(formatPin(requests, Request.encode, Request.init(decoding:)) == "efa52817 9592c959")
+        #expect(formatPin(requests, Request.encode, Request.init(decoding:)) == "9824c9b4 3c1ca1bc")
         #expect(formatPin(responses, Response.encode, Response.init(decoding:)) == "7ee5b0eb d856b7dd")
         #expect(formatPin(commands, ShardCommand.encode, ShardCommand.init(decoding:)) == "a58a1ca0 7aa485e8")
         #expect(formatPin(answers, ShardAnswer.encode, ShardAnswer.init(decoding:)) == "45b6b1de d73b03c6")

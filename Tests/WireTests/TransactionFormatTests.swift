@@ -114,6 +114,6 @@ struct TransactionFormatTests {
                 .request(RoutedRequest(shard: ShardID(2), id: Samples.id, acknowledgedBelow: 1, request: $0))
             } + answers.map { .reply(ShardID(2), Samples.id, .answer(.cache($0))) }
         #expect(try reread(all) == all)
-        #expect(formatPin(all, PeerMessage.encode, PeerMessage.init(decoding:)) == "be2e8c0f 26b55677")
+        #expect(formatPin(all, PeerMessage.encode, PeerMessage.init(decoding:)) == "be2e8c0f 7f075651")
     }
 }

@@ -101,8 +101,7 @@ def variables(role: str, port: int, first: int = 0, end: int = 0, notes: str = "
     return {"ROLE": role, "PORT": port, "FIRST": first, "END": end, "NOTES": notes, "C_FORCE_ROOT": 1}
 
 
-def run_jobs(library: str, ports: list[int], backlog: int = 100, later: int = 50,
-             at_gate: Callable[[int], object] = lambda left: None) -> float:
+def run_jobs(library: str, ports: list[int], backlog: int = 100, later: int = 50) -> float:
     """The workers finish a backlog, and then jobs for which they wait. The result is the backlog's jobs a second."""
     with programs() as running:
         running.run("producer", JOBS[library], variables("send", ports[0], end=backlog))
@@ -112,7 +111,6 @@ def run_jobs(library: str, ports: list[int], backlog: int = 100, later: int = 50
             running.start_workers(library, ports[1:])
             running.wait("each worker has a job", lambda: all(map(running.read, running.workers)))
             left = backlog - running.runs().total()
-            at_gate(left)
             began = time.perf_counter()
         running.finish(range(backlog))
         rate = left / (time.perf_counter() - began)

@@ -18,7 +18,7 @@ struct NodeList: Sendable {
 }
 
 extension NodeList {
-    /// Returns nil for an error, which is what an older server answers.
+    /// Returns nil for an error.
     init?(_ value: RESPValue) {
         guard let state = value["state"]?.string, let rows = value["nodes"]?.elements else { return nil }
         self.init(cluster: value["cluster_id"]?.string, isLeaving: state != "active")

@@ -5,7 +5,7 @@ import SynclinePrimitives
 /// lesser one.
 package enum Reluctance: UInt8, ByteCodable, Comparable, Sendable {
     case willing = 0
-    /// An operator's wish. Older programs give this for every reason, and understand no graver one.
+    /// An operator's wish.
     case asked = 1
     /// A disk, loop or link that is far slower than those of other nodes.
     case slow = 2

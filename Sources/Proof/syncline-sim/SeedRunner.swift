@@ -45,6 +45,7 @@ struct SeedRunner {
             var options = SimulationOptions(seed: seed, scenario: scenario)
             options.planted = planted
             options.verbose = verbose
+            options.oldClusters = { ReleasedLogs.clusters }
             if verbose { options.keptEvents = .max }
             var result = Simulation(options).run()
             if result.violation != nil && !verbose && !isBrief {

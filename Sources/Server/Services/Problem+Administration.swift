@@ -22,7 +22,7 @@ extension Problem {
             self.init(.leadsAlready, "node '\(target)' is already the leader; name another node")
         case .drained(let node): self.init(.drained, "node '\(node)' is drained; resume it or name another node")
         case .unreachable(let node):
-            self.init(.unavailable, "node '\(node)' does not answer or runs an older version; nothing was done")
+            self.init(.unavailable, "node '\(node)' does not answer; nothing was done")
         case .unconfirmed(let node):
             self.init(.unknown, "node '\(node)' did not confirm the change in time; see GET /v1/cluster/overview")
         case .notChanged(.unavailable(.unknown, let reason)):

@@ -5,9 +5,8 @@ package import SynclinePrimitives
 /// What a node asks in place of a hello when it has no link: it has no cluster yet, or has lost its peers' addresses.
 /// The connection carries one question and one answer.
 package enum DiscoveryRequest: Sendable, Equatable {
-    /// A member sends its map along if that is newer than this version, and if a program of this feature level can read
-    /// it. Programs below level 4 send no level.
-    case who(mapVersion: UInt64, level: UInt64 = ClusterMap.newestLevel)
+    /// A member sends its map along if that is newer than this version.
+    case who(mapVersion: UInt64)
     case found(BootstrapRequest)
     case join(clusterID: [UInt8], ticket: [UInt8], Registration)
 }
@@ -117,7 +116,8 @@ package enum DiscoveryFrame {
 extension DiscoveryRequest: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .who(let version, let level): writer.put(Byte(1), version, level)
+        // 0.14.0 would keep a map with zones from an asker that names no level.
+        case .who(let version): writer.put(Byte(1), version, ClusterMap.newestLevel)
         case .found(let request): writer.put(Byte(2), request)
         case .join(let cluster, let ticket, let own): writer.put(Byte(3), Blob(cluster), Blob(ticket), own)
         }
@@ -125,7 +125,9 @@ extension DiscoveryRequest: ByteCodable {
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         switch try reader.u8() {
-        case 1: self = try .who(mapVersion: reader.read(), level: reader.read())
+        case 1:
+            self = try .who(mapVersion: reader.read())
+            _ = try reader.varint()
         case 2: self = try .found(reader.read())
         case 3:
             self = try .join(

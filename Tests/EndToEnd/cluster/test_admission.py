@@ -133,6 +133,7 @@ def test_a_seed_from_before_seeds_existed_is_not_taken_for_an_empty_one(cluster)
         early = Seeded(cluster, "early", "--bootstrap-expect", 1, seeds=[f"{HOST}:{port}"])
         early.start(wait=False)
         early.waits_for("an answer from")
+        assert "finish the upgrade to 0.14.0, or stop all nodes and start this version" in early.log()
 
 
 def test_a_founder_that_comes_late_and_at_another_address_is_still_that_founder(cluster):

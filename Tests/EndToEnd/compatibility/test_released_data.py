@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a released version stored or backed up opens, whole, in every later one."""
 
+import contextlib
 import os
 import shutil
+import time
 
 import pytest
 
@@ -10,13 +12,16 @@ from harness import RELEASED, Cluster, eventually, fields, program, same
 from support.backups import fencing_token, restore
 from support.certificates import logged
 from support.released_data import BACKUP, FLAGS, set_clocks, state, three_nodes, unpack, zones
+from support.small_disk import fill, small_disk
 
 pytestmark = pytest.mark.needs("c-compiler")
 
+DAY = 86_400
 ARCHIVES = sorted(path.name for path in RELEASED.glob("data-*"))
 WITH_BACKUP = [name for name in ARCHIVES if name != "data-51e23a5.tar.xz"]
 # A restore ends sessions and deliveries, and the key `onlocal` was written after the backup.
 NOT_RESTORED = {"tokens held", "x is taken", "update lock", "leader", "jobs", "receipt", "local", "count"}
+ASKED_BY_WRITES = {"x is taken", "update lock", "receipt", "dedup"}
 # Archives from before there were databases have no key in another, and their grants open none.
 ONLY_DATABASE_0 = {"databases": {}, "access to database 1": []}
 
@@ -81,6 +86,24 @@ def test_a_kill_during_the_first_start_changes_nothing(archive):
         check_state(cluster, noted["kept"], noted["state"])
 
 
+@pytest.mark.needs("mounts")
+@pytest.mark.parametrize("archive", ARCHIVES)
+def test_it_opens_on_full_disks_and_takes_writes_once_they_have_room(archive):
+    with contextlib.ExitStack() as stack:
+        disks = [stack.enter_context(small_disk(64 << 20)) for _ in range(3)]
+        cluster = stack.enter_context(three_nodes())
+        noted = unpack(RELEASED / archive, cluster)
+        for node, disk in zip(cluster, disks):
+            node.data = shutil.move(node.data, f"{disk}/data")
+            fill(f"{disk}/filler")
+        cluster.start()
+        read = {part: value for part, value in noted["state"].items() if part not in ASKED_BY_WRITES}
+        check_state(cluster, noted["kept"], read)
+        for disk in disks:
+            os.remove(f"{disk}/filler")
+        check_state(cluster, noted["kept"], noted["state"])
+
+
 def test_a_node_that_comes_before_the_last_upgrade_is_finished_names_the_remedy_and_loses_nothing(old_program):
     with three_nodes() as cluster:
         noted = unpack(RELEASED / "data-177d170.tar.xz", cluster)
@@ -100,9 +123,20 @@ def test_a_node_that_comes_before_the_last_upgrade_is_finished_names_the_remedy_
 def test_an_upgrade_after_a_long_outage_keeps_leases_and_dedup_ids():
     with three_nodes() as cluster:
         noted = unpack(RELEASED / "data-a4bfde6.tar.xz", cluster)
-        set_clocks(cluster, noted["date"] + 86_400)
+        set_clocks(cluster, noted["date"] + DAY)
         cluster.start()
         check_state(cluster, noted["kept"], noted["state"])
+
+
+def test_what_was_stored_without_a_date_begins_to_age_at_the_upgrade():
+    with three_nodes() as cluster:
+        unpack(RELEASED / "data-fb1f45c.tar.xz", cluster)
+        for ahead, days in (100, 30), (101, 29):
+            set_clocks(cluster, int(time.time()) + ahead * DAY)
+            cluster.start()
+            same(round(eventually("the key is read", lambda: cluster[0].redis().ttl("expiring")) / DAY), days)
+            for node in cluster:
+                node.stop()
 
 
 @pytest.mark.parametrize("archive", WITH_BACKUP)

@@ -59,7 +59,7 @@ def newest_level(node):
     """The node's program goes so far."""
     def told():
         answer = node.http("GET", "/v1/cluster/upgrade")
-        return 1 if answer.status == 404 else answer.status == 200 and answer.json["newest_level"]
+        return answer.status == 200 and answer.json["newest_level"]
 
     return eventually(f"{node.name} tells its newest level", told)
 
@@ -67,7 +67,7 @@ def newest_level(node):
 def begun(cluster):
     for node in cluster:
         level = newest_level(node)
-        eventually(f"{node.name} is at level {level}", lambda: status(node).get("level", 1) == level)
+        eventually(f"{node.name} is at level {level}", lambda: status(node)["level"] == level)
 
 
 def unrest(cluster, even):

@@ -296,8 +296,7 @@ def state(cluster, kept):
         client = database(cluster[2], number)
         keys = client("KEYS", "*")
         if not isinstance(keys, list):
-            # The first releases stay at level 1, which has no databases, for ten minutes.
-            return None if cluster[2].http("GET", "/v1/cluster").json["level"] == 1 else keys
+            return keys
         return {key: [client("GET", key), client("TTL", key) != -1] for key in keys}
 
     return {

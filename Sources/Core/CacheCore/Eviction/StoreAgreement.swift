@@ -4,7 +4,7 @@ package import SynclinePrimitives
 /// A node's settings of the store, which it tells each home.
 package struct StoreTerms: Sendable, Equatable, ByteCodable {
     let policies: StorePolicies
-    /// The node's limit, divided by the number of shards as older nodes expect it.
+    /// The node's limit, divided by the number of shards.
     let bytes: Int
 
     package init(policies: StorePolicies, bytes: Int) {
@@ -24,9 +24,9 @@ package struct StoreTerms: Sendable, Equatable, ByteCodable {
 /// gives it up, and the limit is the middle one, so that a single node cannot shrink the store.
 struct StoreAgreement: Sendable {
     private struct Vote {
-        /// The member's limit, which an older program does not tell.
+        /// The member's limit, which it lacks with a backing Redis.
         var bytes: Int?
-        /// The member's policies, if they are not the home's. Those of an older program count as `noeviction`.
+        /// The member's policies, if they are not the home's.
         var otherPolicies: StorePolicies?
     }
 
@@ -36,8 +36,6 @@ struct StoreAgreement: Sendable {
     private(set) var otherPolicies: [StorePolicies] = []
     /// The first node whose policies or limit are not the home's.
     private(set) var dissenter: NodeID?
-    /// Whether all nodes report which of their reads were uses. Otherwise the home takes each for one.
-    private(set) var reportsReads = false
     private var ownBytes = 0
 
     var count: Int { votes.count }
@@ -70,6 +68,5 @@ struct StoreAgreement: Sendable {
             otherPolicies.append(other)
         }
         dissenter = votes.first { $0.value.otherPolicies != nil || $0.value.bytes ?? ownBytes != ownBytes }?.key.node
-        reportsReads = votes.allSatisfy { $0.value.bytes != nil }
     }
 }

@@ -73,7 +73,6 @@ extension CacheHome {
             statistics.recalls += 1
             return ask(lineOperation, key, &line, &effects)
         }
-        if !wanted.isWritten, current.value != nil, !agreement.reportsReads { noteUse(KeyTag(key.hash), context) }
         let mustClear = wanted.isWritten && !holders.isEmpty
         lineOperation.log = mustClear ? .clearing : .grouped
         if wanted.needsCurrent, context.store.isWrittenBack { lineOperation.fill = current }

@@ -306,7 +306,6 @@ extension CacheHome {
             line.isAbsent = current.value == nil
         }
         statistics.reads += 1
-        if current.value != nil, !agreement.reportsReads { noteUse(KeyTag(key.hash), context) }
         var data = LineData(
             value: current.isExpired(context.stamp) ? nil : current.value,
             version: current.version,

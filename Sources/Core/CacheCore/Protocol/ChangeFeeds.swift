@@ -9,7 +9,7 @@ package struct PrefixSubscription: Sendable, Equatable {
     /// A number that rises with each change of the prefixes.
     var number: UInt64 = 0
     var prefixes: [[UInt8]] = []
-    /// Whether the reports are to have the causes, which older nodes do not know.
+    /// Whether the reports are to have the causes, which only keyspace events need.
     var wantsCauses = false
 
     func covers(_ key: CacheKey) -> Bool {

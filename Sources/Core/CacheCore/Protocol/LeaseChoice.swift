@@ -4,7 +4,7 @@ package import SynclinePrimitives
 /// A member's choice between a long and a short lease (docs/COHERENCE.md). Its choices alternate and are numbered, so
 /// that a late request cannot undo a newer one.
 package struct LeaseChoice: ByteCodable, Comparable, Sendable {
-    /// Each member begins with a long lease, which is all that older nodes know.
+    /// Each member begins with a long lease.
     package static let first = LeaseChoice(number: 0)
 
     private let number: UInt64
@@ -24,7 +24,7 @@ package struct LeaseChoice: ByteCodable, Comparable, Sendable {
     package init(decoding reader: inout ByteReader) throws(DecodingError) { number = try reader.read() }
 }
 
-/// The answer to a request for a lease. Older nodes know only the first two.
+/// The answer to a request for a lease.
 package enum LeaseVerdict: UInt8, ByteCodable, Sendable {
     case refused, long, short
     /// The member was removed, and may return only as another incarnation.

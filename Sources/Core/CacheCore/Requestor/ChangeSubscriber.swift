@@ -17,7 +17,7 @@ package struct ChangeSubscriber: Sendable {
 
     /// Whether the home reports the changes under all wanted prefixes.
     package var isConfirmed: Bool { confirmed == wanted.number }
-    /// Whether the home reports changes at all, which one of an older version does not.
+    /// Whether the home has begun to report changes.
     package var isFed: Bool { sequence > 0 }
     var isIdle: Bool { wanted.prefixes.isEmpty && isConfirmed }
 
@@ -29,7 +29,7 @@ package struct ChangeSubscriber: Sendable {
         renewAt = .zero
     }
 
-    /// A home that knows causes also goes on with its reports from one epoch of its term to the next.
+    /// A home that is asked for causes also goes on with its reports from one epoch of its term to the next.
     mutating func beginEpoch(isOfSameTerm: Bool, _ effects: inout RequestorEffects) {
         renewAt = .zero
         unanswered = 0

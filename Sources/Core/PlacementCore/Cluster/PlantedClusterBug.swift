@@ -14,6 +14,10 @@
         case removedWithLease
         /// A leader proposes the newest rules, whatever the programs of the other replicas understand.
         case earlyRules
+        /// A leader serves under the rules of an older release while a replica is away.
+        case servesUnderOldRules
+        /// A replica takes a snapshot under such rules.
+        case snapshotUnderOldRules
         /// A new leader's cluster time begins at the last stamp in the log.
         case timeStandsStill
         /// SETs that share an entry are carried out without a look at the request table.

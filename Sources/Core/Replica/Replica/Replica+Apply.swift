@@ -102,8 +102,13 @@ extension Replica {
 
     mutating func takeSnapshot(_ now: Instant, _ effects: inout ReplicaEffects) {
         guard snapshots.mayBegin(state, now: now), state.applied > raft.snapshotIndex else { return }
-        // The formats of older releases are only read, and the first leader ends their rules.
-        guard state.rules >= .previous, let job = snapshotJob(of: state) else { return }
+        // The formats of older releases are only read, and the first leader of this version ends their rules.
+        guard state.rules >= .previous || isPlanted("snapshotUnderOldRules") else {
+            guard let leader = raft.leader, !isUpgraded(leader), snapshots.olderLeader != leader else { return }
+            (snapshots.olderLeader, effects.olderLeader) = (leader, leader)
+            return
+        }
+        guard let job = snapshotJob(of: state) else { return }
         snapshots.began(state)
         effects.snapshotJob = job
     }

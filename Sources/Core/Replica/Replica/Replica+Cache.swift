@@ -257,16 +257,12 @@ extension Replica {
             if member.node == from { leadership.cacheTimekeeper.giveBack(member, now: now) }
             removeMembers(now, &effects)
             reply(.answer(.cache(.done)), id, to: from, &effects)
-        case .count(let database, _) where state.cache.store.isWrittenBack:
+        case .count(let database) where state.cache.store.isWrittenBack:
             effects.backingStoreWalks.append(BackingStoreWalk(id: id, node: from, kind: .count, database: database))
-        case .count(let database, let isDetailed):
+        case .count(let database):
             let figures = KeyFigures(state.cache.store.figures(of: database), stamp: cacheStamp(now))
-            let tally = state.cache.tally(of: database)
-            let count: CacheInformation =
-                isDetailed
-                ? .figures(figures, tally ?? ShardTally(keys: figures.count))
-                : tally.map { .tally($0) } ?? .count(figures.count)
-            reply(.answer(.cache(count)), id, to: from, &effects)
+            let tally = state.cache.tally(of: database) ?? ShardTally(keys: figures.count)
+            reply(.answer(.cache(.figures(figures, tally))), id, to: from, &effects)
         case .scan(let cursor, let count, let database, _, _)
         where cursor >= CacheQuery.backingStoreCursor && state.cache.store.isWrittenBack:
             let kind = BackingStoreWalk.Kind.scan(cursor: cursor - CacheQuery.backingStoreCursor, count: Int(count))

@@ -65,7 +65,9 @@ extension Replica {
     var nextRules: RuleSet { max(state.rules, leadership.proposedRules ?? state.rules) }
 
     /// Whether the leader knows the time, and has left the rules of older releases behind.
-    var mayPropose: Bool { time.isSettled && nextRules >= .previous }
+    var mayPropose: Bool { time.isSettled && hasLeftOldRules }
+
+    var hasLeftOldRules: Bool { nextRules >= .previous || isPlanted("servesUnderOldRules") }
 
     /// Runs before the leader proposes anything else but the time. No older program has a link, so only the newest
     /// rules wait for the other replicas.
@@ -73,11 +75,24 @@ extension Replica {
         // A pause counts from the entry before its own, so no other may carry the time after the outage first.
         guard time.isSettled, time.pause ?? 0 == 0, nextRules < .newest else { return }
         let areUpgraded = raft.membership.members.allSatisfy { isUpgraded($0.node) }
+        if !areUpgraded, isPlanted("servesUnderOldRules") { return }
         let rules: RuleSet = areUpgraded || isPlanted("earlyRules") ? .newest : .previous
         if rules > nextRules, proposeInternal(.rules(rules), now, &effects) { leadership.proposedRules = rules }
     }
 
     func isUpgraded(_ node: NodeID) -> Bool { node == configuration.raft.id || peerVersions.isUpgraded(node) }
+
+    /// A node of 0.14.0 may be given a replica after the rules have risen, and would halt on its log. This way the
+    /// replica stays empty, so the driver chooses another node unless this one is upgraded in time.
+    mutating func withholdLogFromPreviousRelease() {
+        guard nextRules == .newest else { return }
+        raftEffects.sendNow.removeAll { [peerVersions] envelope in
+            switch envelope.message {
+            case .append, .snapshotChunk: peerVersions[envelope.to] != nil && !peerVersions.isUpgraded(envelope.to)
+            default: false
+            }
+        }
+    }
 
     /// Once in each leadership, until one is applied: a second one changes nothing.
     private mutating func proposePlacement(_ now: Instant, _ effects: inout ReplicaEffects) {

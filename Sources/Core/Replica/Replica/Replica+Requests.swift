@@ -194,7 +194,7 @@ extension Replica {
         _ now: Instant,
         _ effects: inout ReplicaEffects
     ) -> ProposalResult {
-        guard mayPrecedeRules || nextRules >= .previous else { return .notLeader(hint: nil) }
+        guard mayPrecedeRules || hasLeftOldRules else { return .notLeader(hint: nil) }
         raft.step(.propose(payload: payload), now: now, into: &raftEffects)
         guard let result = raftEffects.proposal else { invariantFailure("a proposal was left unanswered") }
         raftEffects.proposal = nil

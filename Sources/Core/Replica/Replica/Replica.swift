@@ -27,6 +27,8 @@ package struct Replica: Sendable {
 
     /// The newest peer protocol version of each node that this one has met since its start.
     var peerVersions = PeerVersions()
+    /// Whether any of them is that of 0.14.0, which is too much to find out at every step.
+    private var hasOlderPeer = false
     var clock = ClusterClock()
     var placementState = PlacementState()
     var lastTick = Instant.zero
@@ -163,6 +165,7 @@ package struct Replica: Sendable {
 
     private mutating func connected(to node: NodeID, version: UInt16, _ now: Instant, _ effects: inout ReplicaEffects) {
         peerVersions[node] = version
+        hasOlderPeer = !peerVersions.keys.allSatisfy(peerVersions.isUpgraded)
         noteLink(to: node, isUp: true)
         leadership.home.connectionChanged(node, isUp: true)
         drive(.peerConnected(node), now, &effects)
@@ -201,6 +204,7 @@ package struct Replica: Sendable {
 
     private mutating func absorb(_ now: Instant, _ effects: inout ReplicaEffects) {
         if raft.reluctance > .asked { hideFullDiskFromPreviousRelease() }
+        if hasOlderPeer { withholdLogFromPreviousRelease() }
         effects.persist.take(from: &raftEffects.persist)
         if let mark = raftEffects.persistMark { effects.persistMark = mark }
         effects.sendNow.take(from: &raftEffects.sendNow)

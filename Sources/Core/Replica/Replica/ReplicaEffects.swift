@@ -208,6 +208,8 @@ package struct ReplicaEffects: Sendable {
     /// Values that take long to free, so the shell releases them away from the loop.
     package var discarded: [any Sendable] = []
     package var timeNotices: [TimeNotice] = []
+    /// A leader of 0.14.0 that keeps the rules of an earlier release, under which a snapshot that is due is not taken.
+    package var olderLeader: NodeID?
     /// Why the replica must stop: it differs from its peers, or met an entry it does not know.
     package var halted: String?
 
@@ -255,6 +257,7 @@ package struct ReplicaEffects: Sendable {
         uninformed.clear()
         discarded.clear()
         timeNotices.clear()
+        olderLeader = nil
         halted = nil
     }
 }

@@ -37,6 +37,8 @@ struct SnapshotSchedule: Sendable {
     private(set) var isInProgress = false
     /// The bytes of the cache's entries that were applied since the last snapshot began.
     var cacheLogBytes = 0
+    /// The last `ReplicaEffects.olderLeader`, so that each is reported once.
+    var olderLeader: NodeID?
     private var stored: Holdings
     /// The holdings of the job that is being written, or that failed last.
     private var attempted: Holdings

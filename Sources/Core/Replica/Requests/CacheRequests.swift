@@ -9,8 +9,7 @@ package enum CacheQuery: Sendable, Equatable {
     /// To the system shard: a member that renews its lease and does not answer a home.
     case suspect(CacheMember)
     /// Keys of the shard, those that have lapsed included until they are removed.
-    /// - Parameter isDetailed: Whether the asker wants `figures`, which older nodes do not know.
-    case count(CacheDatabase, isDetailed: Bool = false)
+    case count(CacheDatabase)
     /// - Parameter cursor: zero begins; below two to the power of `cursorBits`.
     /// - Parameter slot: nil for the slot that has the shard's own number.
     case scan(cursor: UInt64, count: UInt32, in: CacheDatabase = .zero, only: KeyType? = nil, slot: Int? = nil)
@@ -63,8 +62,7 @@ extension CacheQuery: ByteCodable {
         case .lease(let member, .first): writer.put(Byte(1), member)
         case .lease(let member, let choice): writer.put(Byte(15), member, choice)
         case .suspect(let member): writer.put(Byte(2), member)
-        case .count(.zero, isDetailed: false): writer.u8(3)
-        case .count(let database, let isDetailed): writer.put(Byte(isDetailed ? 19 : 8), database)
+        case .count(let database): writer.put(Byte(19), database)
         case .scan(let cursor, let count, let database, let type, let slot?):
             writer.put(Byte(18), cursor, UInt64(count))
             writer.put(database, type, UInt64(slot))
@@ -88,7 +86,6 @@ extension CacheQuery: ByteCodable {
         switch try reader.u8() {
         case 1: self = try .lease(reader.read())
         case 2: self = try .suspect(reader.read())
-        case 3: self = .count(.zero)
         case let tag where tag == 4 || tag == 9 || tag == 14:
             let cursor = try reader.varint()
             let count = try reader.u32()
@@ -102,7 +99,6 @@ extension CacheQuery: ByteCodable {
         case 5: self = .removeAll(.zero)
         case 6: self = try .stored(reader.read(), reader.read())
         case 7: self = try .leave(reader.read())
-        case 8: self = try .count(reader.read())
         case 10: self = try .removeAll(reader.read())
         case 11: self = try .naming(reader.read(), isCandidate: reader.read())
         case 12: self = try .peek(reader.list(limit: EntrySize.largest.keys, "keys"), maxBytes: reader.read())
@@ -118,7 +114,7 @@ extension CacheQuery: ByteCodable {
                 only: reader.read(),
                 slot: reader.count(limit: Int(UInt16.max), "slot")
             )
-        case 19: self = try .count(reader.read(), isDetailed: true)
+        case 19: self = try .count(reader.read())
         case let tag: throw .unknownTag(what: "cache inquiry", value: UInt64(tag))
         }
     }

@@ -6,7 +6,7 @@ const membershipBadge = ({ membership }) =>
 
 function nodeState({ connected, report }) {
   if (!connected) return badge("bad", "unreachable");
-  if (!report) return [badge("warn", "no figures"), hint("It is slow or runs an older version.")];
+  if (!report) return [badge("warn", "no figures"), hint("It has not answered in time.")];
   const [problem, ...others] = report.problems;
   return [
     report.drained ? badge("warn", "drained") : problem ? badge("bad", "not ready") : badge("good", "ready"),

@@ -76,7 +76,7 @@ enum ActivityOperations {
         return list(name, of: .record([Member("node", { $0.node })] + own, named: schema))
     }
 
-    fileprivate static let silence = "The nodes that gave no answer or run an older version, whose part is missing."
+    fileprivate static let silence = "The nodes that gave no answer, whose part is missing."
 }
 
 extension TopKeys: ReplyFormatted {

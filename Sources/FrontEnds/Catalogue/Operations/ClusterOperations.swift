@@ -59,7 +59,7 @@ extension ClusterOverview: ReplyFormatted {
         Member<Node>(
             "report",
             { $0.report },
-            "The node's report, or null if it did not answer or runs an older version."
+            "The node's report, or null if it did not answer."
         )
 }
 

@@ -17,9 +17,8 @@ struct BackupNode: Sendable {
         var shards: UInt32
         var usesRedis: Bool
         var unflushedLines: Int
-        /// Nodes before 0.14.0 tell neither.
-        var level: UInt64?
-        var encryptedPrefixes: [String]?
+        var level: UInt64
+        var encryptedPrefixes: [String]
 
         enum CodingKeys: String, CodingKey {
             case copies, configuration, shards, level

@@ -132,10 +132,10 @@ struct BackupRun {
             usesRedis: opened.contains { $0.usesRedis },
             isSalvaged: withoutQuorum
         )
-        if opened.allSatisfy({ $0.level != nil }), let level = opened.compactMap(\.level).max() {
-            let prefixes = Set(opened.flatMap { $0.encryptedPrefixes ?? [] })
-            header.features = BackupHeader.Features(level: level, encryptedPrefixes: prefixes.sorted())
-        }
+        header.features = BackupHeader.Features(
+            level: opened.map(\.level).reduce(1, max),
+            encryptedPrefixes: Set(opened.flatMap(\.encryptedPrefixes)).sorted()
+        )
         return header
     }
 

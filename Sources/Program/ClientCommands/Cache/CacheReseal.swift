@@ -39,7 +39,7 @@ struct CacheReseal: AsyncParsableCommand {
                 throw HTTPError(message: message, remedy: "keep all keys, and run this command again")
             }
             pass.resealed = resealed
-            let done = "\(counted(resealed, "value", were: "resealed")) with \(before.keys?.first ?? "")"
+            let done = "\(counted(resealed, "value", were: "resealed")) with \(before.keys.first ?? "")"
             connection.report("\(done), and \(pass.failed) failed", pass)
             guard pass.failed > 0 else { return }
             for problem in pass.problems { Console.error(problem) }

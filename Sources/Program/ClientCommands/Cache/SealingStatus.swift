@@ -2,15 +2,15 @@
 import SynclineClient
 import SynclineCommandSupport
 
-/// A part of `GET /status`. Older versions name neither prefixes nor keys.
+/// A part of `GET /status`.
 struct SealingStatus: Decodable {
     var node: String
     var cluster: String
     var nodes: [ClusterView.Member]
-    var prefixes: [String]?
-    var keys: [String]?
+    var prefixes: [String]
+    var keys: [String]
 
-    var sealing: String { "the prefixes \(prefixes ?? []) and the keys \(keys ?? [])" }
+    var sealing: String { "the prefixes \(prefixes) and the keys \(keys)" }
 
     enum CodingKeys: String, CodingKey {
         case node, nodes

@@ -34,9 +34,9 @@ enum ClusterAssignment {
         let values: [(ClusterOption, UInt64)] = [
             (.replicas, settings.replicas), (.moves, settings.moves ? 1 : 0), (.movesIn, settings.movesIn),
             (.movesOut, settings.movesOut), (.moveBytes, settings.moveBytes), (.replaceAfter, settings.replaceAfter),
+            (.keyShards, settings.keyShards),
         ]
-        let newer = settings.keyShards.map { [(ClusterOption.keyShards, $0)] } ?? []
-        return (values + newer).map { "\(name($0))=\(text($1, $0))" }.joined(separator: " ")
+        return values.map { "\(name($0))=\(text($1, $0))" }.joined(separator: " ")
     }
 
     private static func name(_ option: ClusterOption) -> String {

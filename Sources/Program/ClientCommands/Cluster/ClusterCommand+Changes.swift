@@ -23,8 +23,8 @@ extension ClusterCommand {
             do {
                 let cluster = try await ClusterRequests.cluster(addresses)
                 answered = .now
-                if cluster.mapVersion ?? 0 >= version, try isDone(cluster) { return true }
-                for warning in cluster.warnings ?? [] where told.insert(warning).inserted {
+                if cluster.mapVersion >= version, try isDone(cluster) { return true }
+                for warning in cluster.warnings where told.insert(warning).inserted {
                     Console.note("warning: \(warning)")
                 }
             } catch let error as HTTPError where !error.isDenial && answered.duration(to: .now) < outageLimit {
@@ -109,7 +109,7 @@ extension ClusterCommand {
             guard member.membership == "draining" || member.membership == "down" else {
                 throw ExitStatus.failure.reporting("\(name) was called back, or it has joined again")
             }
-            Console.status("\(name) still holds copies of \(counted(member.copies ?? 0, "shard"))")
+            Console.status("\(name) still holds copies of \(counted(member.copies, "shard"))")
             return false
         }
     }
@@ -203,8 +203,9 @@ extension ClusterCommand {
             let members = try await ClusterRequests.cluster(addresses).nodes
             let all = addresses + members.compactMap { addresses.member(at: $0.httpAddress) }
             let isDone = try await ClusterCommand.wait(timeout, at: all, from: version) { cluster in
-                guard let slots = cluster.slots, slots.countToMove > 0 else { return true }
-                guard cluster.settings?.moves != false || slots.contains(where: { $0.movingTo != nil }) else {
+                let slots = cluster.slots
+                guard slots.countToMove > 0 else { return true }
+                guard cluster.settings.moves || slots.contains(where: { $0.movingTo != nil }) else {
                     throw ExitStatus.failure.reporting("the keys stay where they are while the cluster has moves=off")
                 }
                 Console.status("the keys are \(slots.whereabouts)")

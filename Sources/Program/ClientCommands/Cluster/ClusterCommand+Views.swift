@@ -15,29 +15,27 @@ extension ClusterCommand {
         func run(_ addresses: [Endpoint]) async throws {
             let cluster = try await ClusterRequests.cluster(addresses)
             guard !options.isJSON else { return Console.out(JSONText.encode(cluster)) }
-            Console.out(Self.text(cluster, try await ClusterRequests.shards(addresses, all: cluster.level != nil)))
+            Console.out(Self.text(cluster, try await ClusterRequests.shards(addresses, all: true)))
         }
 
         static func text(_ cluster: ClusterView, _ shards: [ShardView], style: Style = Style()) -> String {
             let state = cluster.isReady ? style.green("ready") : style.red("not ready")
             var lines = ["cluster \(cluster.clusterID), asked \(cluster.node): \(state)"]
-            lines += (cluster.notReady + (cluster.warnings ?? [])).map { "  \($0)" }
-            if let version = cluster.version, let known = cluster.formats {
-                let formats = ProgramFormats(level: known.level, ruleSet: known.ruleSet, peerVersion: known.peerVersion)
-                lines.append("\(cluster.node) runs version \(version), which knows \(formats)")
-            }
-            if let level = cluster.level, let version = cluster.mapVersion, let missing = cluster.missingCopies {
-                let copies = missing == 0 ? "no copy is" : missing == 1 ? "1 copy is" : "\(missing) copies are"
-                lines.append("level \(level), map version \(version), \(copies) missing")
-            }
-            if let settings = cluster.settings { lines.append(ClusterAssignment.text(settings)) }
-            if let slots = cluster.slots { lines.append("the keys are \(slots.whereabouts)") }
+            lines += (cluster.notReady + cluster.warnings).map { "  \($0)" }
+            let (known, missing) = (cluster.formats, cluster.missingCopies)
+            let formats = ProgramFormats(level: known.level, ruleSet: known.ruleSet, peerVersion: known.peerVersion)
+            let copies = missing == 0 ? "no copy is" : missing == 1 ? "1 copy is" : "\(missing) copies are"
+            lines += [
+                "\(cluster.node) runs version \(cluster.version), which knows \(formats)",
+                "level \(cluster.level), map version \(cluster.mapVersion), \(copies) missing",
+                ClusterAssignment.text(cluster.settings), "the keys are \(cluster.slots.whereabouts)",
+            ]
             let hasZones = cluster.nodes.contains { $0.zone != nil }
             let nodes = cluster.nodes.map { node -> [String] in
                 let row: [String] = [
                     node.name, node.isSelf ? "this node" : node.isConnected ? "connected" : "unreachable",
                     "\(shards.count { $0.leader == node.name })", node.address, node.clientAddress ?? "-",
-                    node.httpAddress ?? "-", cell(node.serve), node.membership ?? "-", cell(node.copies),
+                    node.httpAddress ?? "-", cell(node.serve), node.membership, cell(node.copies),
                     cell(node.level),
                 ]
                 return hasZones ? row + [node.zone ?? "-"] : row
@@ -46,7 +44,7 @@ extension ClusterCommand {
                 "NODE", "STATE", "LEADS", "PEERS", "CLIENTS", "HTTP", "SERVES", "MEMBERSHIP", "COPIES", "LEVEL",
             ]
             lines.append(TextTable.render(hasZones ? headers + ["ZONE"] : headers, nodes, style: style))
-            let moves = (cluster.moves ?? []).map { move -> [String] in
+            let moves = cluster.moves.map { move -> [String] in
                 ["\(move.shard)", cell(move.arriving), cell(move.leaving), "\(move.percent)%", move.waitsFor]
             }
             if !moves.isEmpty {
@@ -71,7 +69,7 @@ extension ClusterCommand {
 
         func run(_ addresses: [Endpoint]) async throws {
             let shards = try await ClusterRequests.shards(addresses, all: all || moving)
-                .filter { !moving || $0.settled == false }
+                .filter { !moving || !$0.settled }
             let headers = [
                 "SHARD", "LEADER", "ROLE HERE", "TERM", "LAST", "COMMITTED", "APPLIED", "SESSIONS", "LOCKS", "HOLDERS",
                 "LEAVING", "LEARNERS",
@@ -82,7 +80,7 @@ extension ClusterCommand {
         private static func row(_ shard: ShardView) -> [String] {
             let log = [shard.lastIndex, shard.commitIndex, shard.appliedIndex].map { "\($0)" }
             let figures = (log + ["\(shard.sessions)", "\(shard.objects)"]).map { shard.role == "none" ? "-" : $0 }
-            let copies = [shard.holders ?? shard.replicas, shard.leaving, shard.learners].map { cell($0) }
+            let copies = [shard.holders, shard.leaving, shard.learners].map { cell($0) }
             return ["\(shard.shard)", shard.leader ?? "none", shard.role, "\(shard.term)"] + figures + copies
         }
     }

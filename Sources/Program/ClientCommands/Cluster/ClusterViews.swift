@@ -10,14 +10,12 @@ struct ClusterView: Codable, Sendable {
         var httpAddress: String?
         var isSelf: Bool
         var isConnected: Bool
-        /// The services that the member offers. Nil if the member was never met, or if the node that was asked is too
-        /// old to tell.
+        /// The services that the member offers. Nil if the member was never met.
         var serve: [String]?
-        /// Fields that older versions do not tell.
-        var membership: String?
+        var membership: String
         var level: UInt64?
-        var weight: Double?
-        var copies: Int?
+        var weight: Double
+        var copies: Int
         var zone: String?
         var roundTripMilliseconds: UInt64?
 
@@ -49,9 +47,7 @@ struct ClusterView: Codable, Sendable {
 
     struct Settings: Codable, Sendable {
         var moves: Bool
-        var replicas, movesIn, movesOut, moveBytes, replaceAfter: UInt64
-        /// A field that older versions do not tell.
-        var keyShards: UInt64?
+        var replicas, movesIn, movesOut, moveBytes, replaceAfter, keyShards: UInt64
 
         enum CodingKeys: String, CodingKey {
             case moves, replicas
@@ -80,16 +76,15 @@ struct ClusterView: Codable, Sendable {
     var notReady: [String]
     var shards: Int
     var nodes: [Member]
-    /// Fields that older versions do not tell.
-    var version: String?
-    var formats: Formats?
-    var mapVersion, level: UInt64?
-    var missingCopies: Int?
-    var settings: Settings?
-    var moves: [Move]?
-    var slots: [SlotView]?
-    var warnings: [String]?
-    var zoneRisks: [ZoneRisk]?
+    var version: String
+    var formats: Formats
+    var mapVersion, level: UInt64
+    var missingCopies: Int
+    var settings: Settings
+    var moves: [Move]
+    var slots: [SlotView]
+    var warnings: [String]
+    var zoneRisks: [ZoneRisk]
 
     enum CodingKeys: String, CodingKey {
         case node, shards, nodes, version, formats, level, settings, moves, slots, warnings
@@ -112,13 +107,11 @@ struct ShardView: Codable, Sendable {
     var commitIndex: UInt64
     var appliedIndex: UInt64
     var lastIndex: UInt64
-    /// A field that older versions do not tell.
-    var durableIndex: UInt64?
+    var durableIndex: UInt64
     var sessions: Int
     var objects: Int
-    /// Fields that older versions do not tell.
-    var holders, leaving, learners: [String]?
-    var settled: Bool?
+    var holders, leaving, learners: [String]
+    var settled: Bool
 
     enum CodingKeys: String, CodingKey {
         case shard, role, term, leader, replicas, sessions, objects, holders, leaving, learners, settled

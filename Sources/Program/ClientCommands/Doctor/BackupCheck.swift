@@ -7,13 +7,10 @@ enum BackupCheck {
         let check = Finding.Check.backups
         // A node that was away during a backup knows only an older one.
         let known = survey.samples.compactMap { sample in
-            sample.metrics["last_backup_timestamp_seconds"].map { (time: Int64($0), now: sample.status.time ?? 0) }
-        }
-        guard let last = known.max(by: { $0.time < $1.time }) else {
-            return check.found(.skipped, [], "The nodes run a version that does not note backups.")
+            sample.metrics["last_backup_timestamp_seconds"].map { (time: Int64($0), now: sample.status.time) }
         }
         // It is no warning, since a mere cache needs none, and an upgrade must not change the doctor's exit status.
-        guard last.time > 0 else {
+        guard let last = known.max(by: { $0.time < $1.time }), last.time > 0 else {
             let remedy = "If the data matters, run 'syncline backup FOLDER --keep 7' daily while a majority is up."
             return check.found(.skipped, [], "No node that answers knows of a finished backup.", remedy: remedy)
         }

@@ -5,14 +5,12 @@ import SynclinePlacementCore
 enum KeyChecks {
     static func findings(_ newest: NodeSample, _ survey: ClusterSurvey, earlier: ClusterSurvey) -> [Finding] {
         let check = Finding.Check.keys
-        guard let slots = newest.status.slots, let settings = newest.status.settings else {
-            return [check.found(.skipped, [], "The nodes run a version whose keys cannot move.")]
-        }
+        let (slots, settings) = (newest.status.slots, newest.status.settings)
         let message = "The keys are \(slots.whereabouts)."
         let active = newest.status.nodes.count { $0.membership == "active" }
         let wanted = Set(slots.map(\.wanted))
         let spreading = "'syncline cluster set key-shards=\(slots.count)'"
-        guard newest.status.level ?? 1 >= ClusterMap.pieceLevel else { return [check.ok(message)] }
+        guard newest.status.level >= ClusterMap.pieceLevel else { return [check.ok(message)] }
         if wanted.count == 1, slots.count > 1, let leader = wanted.first.flatMap(newest.shard)?.leader,
             let load = survey[leader].flatMap({ ThreadLoad($0, since: earlier) }), load.wantedSetting == "loops"
         {

@@ -5,12 +5,10 @@ import SynclinePlacementCore
 enum MemberChecks {
     static func findings(_ status: NodeSample.Status) -> [Finding] {
         let check = Finding.Check.members
-        guard let level = status.level, let missing = status.missingCopies, let settings = status.settings else {
-            return [check.found(.skipped, [], "The nodes run a version whose members cannot change.")]
-        }
+        let (level, missing) = (status.level, status.missingCopies)
         func named(_ state: String) -> [String] { status.nodes.filter { $0.membership == state }.map(\.name) }
         let (down, draining) = (named("down"), named("draining"))
-        let hasRoom = named("active").count >= settings.replicas
+        let hasRoom = named("active").count >= status.settings.replicas
         let remedy =
             hasRoom
             ? "Follow the moves with 'syncline cluster status', and stop no other node until they have ended."

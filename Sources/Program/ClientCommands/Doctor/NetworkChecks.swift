@@ -52,7 +52,7 @@ struct NetworkChecks: Sendable {
 
     /// Whether enough nodes run to hold all replicas, without which none can be removed.
     private var isReplaceable: Bool {
-        survey.members.count(where: \.isConnected) >= survey.newest?.status.settings?.replicas ?? 0
+        survey.members.count(where: \.isConnected) >= survey.newest?.status.settings.replicas ?? 0
     }
 
     /// Returns nil unless something at the address has answered.

@@ -43,7 +43,7 @@ struct ShardQuorum: Encodable, Sendable {
             guard let leader else { return nil }
             if (survey[leader]?.isLinked(to: name) ?? survey[name]?.isLinked(to: leader)) == false { return "cut off" }
             // A replica whose disk hangs still applies entries from memory, but it confirms none.
-            return (own?.durableIndex ?? own?.appliedIndex ?? .max) < committed ? "behind" : nil
+            return (own?.durableIndex ?? .max) < committed ? "behind" : nil
         }
         // A replica that arrives or has been given up may know only of earlier voters.
         let newest = views.max { ($0.commitIndex, $0.term) < ($1.commitIndex, $1.term) } ?? views[0]

@@ -15,21 +15,21 @@ enum ZoneChecks {
         let remedy =
             if zones.count(where: { !names(in: $0).isEmpty }) + unzoned.count < 3 {
                 "Bring the lost zone back or add nodes, so that three zones have active ones."
-            } else if status.settings?.replicas ?? 3 < 3 {
+            } else if status.settings.replicas < 3 {
                 "Keep three replicas with 'syncline cluster set replicas=3'."
-            } else if status.settings?.moves == false {
+            } else if !status.settings.moves {
                 "Let the replicas move with 'syncline cluster set moves=on'."
             } else {
                 "Follow the moves with 'syncline cluster status'. No zone may have to hold half of the replicas."
             }
-        var findings = (status.zoneRisks ?? []).map { risk in
+        var findings = status.zoneRisks.map { risk in
             let message = ZoneWarnings.risk(of: risk.zone, shards: risk.shards)
             return check.found(.warning, names(in: risk.zone), message, remedy: remedy)
         }
         // The map knows nothing of links, or of nodes that have just failed.
         for zone in zones {
             let nodes = status.nodes.filter { $0.zone == zone }.map(\.name)
-            let named = status.zoneRisks?.first { $0.zone == zone }?.shards ?? []
+            let named = status.zoneRisks.first { $0.zone == zone }?.shards ?? []
             let weak = shards.filter { !named.contains($0.shard) && !$0.survives(lossOf: nodes) }.map(\.shard)
             guard !weak.isEmpty else { continue }
             let next = "Repair the links and the replicas that the check 'quorum' names."

@@ -52,9 +52,9 @@ struct ExtraKeys {
     {
         guard target.mayHaveKeys(in: database.number) else { return }
         let links = target.links(database: database.number)
-        // A token may lack a database, and so does a cluster that has not been upgraded.
+        // A token may lack a database.
         let trial = try await links.withLink { try await $0.pipeline.send([RedisWords("SCAN 0")]) }
-        if case .error(let line) = trial[0], line.hasPrefix("NOPERM") || line.contains("cluster upgrade") { return }
+        if case .error(let line) = trial[0], line.hasPrefix("NOPERM") { return }
         try await links.forEachPageOfKeys { page in
             let names =
                 source.includes(database: database.number)

@@ -19,13 +19,13 @@ struct BackupDecryption: Sendable {
         self.init(of: header)
         let ring = try Self.ring(in: keysFile)
         let status = try await SealingStatus.agreed(at: nodes).status
-        guard status.keys?.first?.hasPrefix("plain") != true else {
+        guard status.keys.first?.hasPrefix("plain") != true else {
             throw BackupError(
                 "the nodes write values unencrypted, because their cache-keys begin with a line `plain`",
                 "move that line below the key first"
             )
         }
-        clusterPrefixes = EncryptedPrefixes((status.prefixes ?? []).joined(separator: ","))
+        clusterPrefixes = EncryptedPrefixes(status.prefixes.joined(separator: ","))
         cipher = EncryptedPrefixes("*").map { ValueCipher($0, ring, cluster: header.clusterID) }
     }
 

@@ -48,7 +48,7 @@ struct ClusterSurvey: Sendable {
     subscript(name: String) -> NodeSample? { samples.first { $0.name == name } }
 
     /// The node with the newest map.
-    var newest: NodeSample? { samples.max { $0.status.mapVersion ?? 0 < $1.status.mapVersion ?? 0 } }
+    var newest: NodeSample? { samples.max { $0.status.mapVersion < $1.status.mapVersion } }
 
     /// Each member is described by a node that is linked to it, or else by one that has met it.
     var members: [ClusterView.Member] {

@@ -5,21 +5,21 @@ import SynclineFormats
 
 /// What one node said about itself at one moment.
 struct NodeSample: Sendable {
-    /// A part of `GET /status`. Older versions tell neither their time nor their map.
+    /// A part of `GET /status`.
     struct Status: Decodable, Sendable {
         var node: String
         var version: String
         var cluster: String
         var incarnation: UInt64
-        var time: Int64?
+        var time: Int64
         var ready: Bool
         var nodes: [ClusterView.Member]
         var shards: [ShardView]
-        var mapVersion, level: UInt64?
-        var missingCopies: Int?
-        var settings: ClusterView.Settings?
-        var zoneRisks: [ClusterView.ZoneRisk]?
-        var slots: [SlotView]?
+        var mapVersion, level: UInt64
+        var missingCopies: Int
+        var settings: ClusterView.Settings
+        var zoneRisks: [ClusterView.ZoneRisk]
+        var slots: [SlotView]
 
         enum CodingKeys: String, CodingKey {
             case node, version, incarnation, ready, nodes, shards, level, settings, slots
@@ -36,7 +36,7 @@ struct NodeSample: Sendable {
     let metrics: MetricValues
     let takenAt: ContinuousClock.Instant
     /// The node's clock is ahead of this machine's by `offset` seconds, give or take `error`.
-    let clock: (offset: Double, error: Double)?
+    let clock: (offset: Double, error: Double)
 
     init(_ address: Endpoint, node: String? = nil, timeout: Duration) async throws(HTTPError) {
         self.address = address
@@ -44,7 +44,7 @@ struct NodeSample: Sendable {
         let answer = try await HTTPRequest.send("/status", to: [address], node: node, timeout: timeout)
         let error = Double(abs(WallClock.milliseconds - before) + 1) / 2_000
         status = try ClusterRequests.checked(answer).decoded(Status.self)
-        clock = status.time.map { ((Double($0) - Double(before)) / 1_000 - error, error) }
+        clock = ((Double(status.time) - Double(before)) / 1_000 - error, error)
         // A balancer could pick another node for the second request.
         let same = status.node.isEmpty ? nil : status.node
         let page = try await HTTPRequest.send("/metrics", to: [address], node: same, timeout: timeout)

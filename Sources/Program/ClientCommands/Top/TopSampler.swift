@@ -69,8 +69,6 @@ struct TopSampler: Sendable {
                 to: [address],
                 timeout: timeout + .seconds(1)
             )
-            // A node of an older version has no such list.
-            guard answer.status != 404 else { return nil }
             return try ClusterRequests.checked(answer).decoded(TopKeyTables.self)
         } catch {
             notes.append("The keys cannot be listed: \(error.cause ?? error.message).")

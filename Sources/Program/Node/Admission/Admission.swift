@@ -75,7 +75,7 @@ struct Admission: Sendable {
         return settings.address(towards: seeds.isEmpty ? known : seeds)
     }
 
-    /// At level 1 only `peers` says where the members are. But a restored cluster has no older program to wait for, so
+    /// At level 1 only `peers` says where the members are. But a restored cluster has formed before, so
     /// each of its nodes can begin level 2 as founders do, and find the others through its seeds.
     private func openWithoutPeers(_ identity: NodeIdentity) throws -> DataDirectory {
         guard identity.restoreID != nil else { throw NodeStartError.needsPeers }

@@ -25,7 +25,7 @@ struct JoinHandler {
             (card.clusterID, card.restoreID) = (identity.clusterID, identity.restoreID)
             (card.node, card.incarnation, card.peerAddress) = (identity.node, identity.incarnation, address)
             card.configuration = identity.configuration
-            if case .who(let known, _) = discovery, map.isFormed, map.version > known { card.map = map }
+            if case .who(let known) = discovery, map.isFormed, map.version > known { card.map = map }
             return reply(.member(card))
         }
         guard map.isFormed else { return reply(.cluster(ClusterState.notBegun)) }

@@ -93,9 +93,9 @@ struct SeedProbe: Sendable {
         case .refused(.wrongCluster), .refused(.restored), .accepted: break
         case .refused(let refusal): throw LinkFailure.refusedByPeer(refusal)
         }
-        // The node may just have been restarting.
-        guard let finding = try await inquire(target, mapVersion) else { throw LinkFailure.closedByPeer }
-        return finding
+        // The node may just have been restarting. Otherwise it is from the first release, which knew no seeds.
+        return try await inquire(target, mapVersion)
+            ?? .nobody(reason: "it hangs up. \(HandshakeRefusal.upgradeAdvice)")
     }
 
     /// Returns nil if the other side hangs up.

@@ -56,7 +56,7 @@ extension SimProcess: EngineObserver {
         world.observe(node, host)
         host.shadow.persistSeen = 0
         host.shadow.repliesSeen = 0
-        if world.isWitnessed { world.observeEffects(of: host, on: node) }
+        if world.areLogsWitnessed { world.observeEffects(of: host, on: node) }
     }
 
     func submitted(_ request: Request, route: (shard: ShardID, id: RequestID)?) {
@@ -96,7 +96,7 @@ extension Simulation {
             "node \(node.index) starts shard \(host.shard) with the entries \(host.replica.raft.snapshotIndex) to "
                 + "\(host.replica.raft.lastIndex), and had synced \(synced.snapshot) to \(synced.last)"
         )
-        if isWitnessed { checkMembership(node, host) }
+        if areLogsWitnessed { checkMembership(node, host) }
     }
 
     fileprivate func observeEffects(of host: SimReplica, on node: SimNode) {
@@ -120,6 +120,11 @@ extension Simulation {
     private func check(_ job: SnapshotJob, of shard: Int, on node: SimNode) {
         probes.hit(.snapshotTaken)
         violations.expect(
+            job.state.rules >= .previous,
+            .oldFormats,
+            "node \(node.index) takes a snapshot of shard \(shard) under rule set \(job.state.rules.rawValue)"
+        )
+        violations.expect(
             job.membership == checkers.memberships[shard].committed(at: job.index),
             .members,
             "snapshot \(job.index) of shard \(shard) on node \(node.index) names a wrong membership"
@@ -130,7 +135,7 @@ extension Simulation {
             return true
         }
         violations.expect(
-            swarm.hasSQSUsers || kept == checkers.queues[shard].bodies(at: job.index),
+            swarm.hasSQSUsers || !isWitnessed || kept == checkers.queues[shard].bodies(at: job.index),
             .queueBodies,
             "node \(node.index) keeps the wrong bodies beside snapshot \(job.index) of shard \(shard)"
         )

@@ -10,7 +10,7 @@ import SynclineReplica
 /// After each step of a replica: what did it write, say, become, commit and apply, and may it?
 extension Simulation {
     func observe(_ node: SimNode, _ host: SimReplica) {
-        guard isWitnessed else { return compareWithOtherReplicas(node, host) }
+        guard areLogsWitnessed else { return compareWithOtherReplicas(node, host) }
         if host.hosted.gathered.persist.count > host.shadow.persistSeen { observeWrites(node, host) }
         if host.hosted.gathered.replies.count > host.shadow.repliesSeen { observeReplies(node, host) }
         if let reason = host.replica.halted {
@@ -207,9 +207,11 @@ extension Simulation {
                 return
             }
             checkers.committedCount += 1
+            let rules = checkers.witnesses[shard].state.rules
             let outcome = checkers.witnesses[shard].apply(entry, committedIn: shadow.term, &violations)
             trace.note(9, UInt64(shard) << 48 | index.rawValue, checkers.witnesses[shard].digest(at: index) ?? 0)
-            if let outcome { committed(outcome, shard) }
+            if let outcome, isWitnessed { committed(outcome, shard) }
+            if let outcome { oldCluster?.check(outcome, of: shard, under: rules, &violations) }
             if let membership = Membership(entry) { committed(membership, at: index, shard, by: nodes[node]) }
         }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePlacementCore
 import SynclinePrimitives
+import SynclineQueueCore
 
 /// In these scenarios the members change.
 extension Scenario {
@@ -52,6 +53,17 @@ extension Scenario {
             let bases = ["mix", "commits", "commands", "collections", "sqs", "tokens", "blocking-pops"]
             swarm = drawn(from: bases, &random) { $0.nodes >= 3 && !$0.faults.contains(where: \.costsNode) }
             swarm.hasLateFounder = true
+        },
+        Scenario("old-log", "disks begin with a release's logs and snapshots, under all kinds of fault") {
+            swarm,
+            random in
+            swarm = drawn(from: ["mix"], &random) { !$0.hasRedis && !$0.faults.contains(where: \.costsNode) }
+            swarm.hasOldLogs = true
+            // Only the application can do without the history, and the snapshots were taken with default limits.
+            (swarm.modelClients, swarm.hasListWorkers, swarm.hasSweeps) = (0, false, false)
+            (swarm.waitersPerLock, swarm.holdsPerSession) = (Swarm().waitersPerLock, Swarm().holdsPerSession)
+            swarm.queues.limits = QueueLimits()
+            (swarm.chaos, swarm.calmMax) = (.milliseconds(6_000), .milliseconds(200 << random.below(3)))
         },
         growth("zones", "uneven zones are lost and come back, while nodes join, leave and change zones") {
             swarm,

@@ -118,7 +118,7 @@ final class SimProcess: @unchecked Sendable {
         hub.open(on: loops[0], within: .seconds(5)) { [weak context] in context?.isLinkedToRunningNodes == true }
     }
 
-    private func openDirectory() throws -> DataDirectory {
+    func openDirectory() throws -> DataDirectory {
         var calls = world.options.planting(in: node.disk.files.calls(gate: admit))
         calls.rename = { [self, rename = calls.rename] from, to in
             guard node.failsToStoreMap, to.hasSuffix("/map") else { return rename(from, to) }

@@ -13,7 +13,7 @@ extension Simulation {
 
     func send(_ messages: [PeerMessage], from node: SimNode, to peer: Int) {
         onSend?(messages)
-        if isWitnessed { inspect(messages, from: node, to: peer) }
+        if areLogsWitnessed { inspect(messages, from: node, to: peer) }
         guard network.isUp(node.index, peer) else { return }
         let link = network.position(node.index, peer)
         if network.links[link].isBusy || node.bandwidth ?? nodes[peer].bandwidth != nil {

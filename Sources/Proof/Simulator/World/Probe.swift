@@ -39,7 +39,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case learnerAdded, learnerDropped, jointCommitted, membershipTruncated, outsiderElected, trapSprung
     case copyBegun, copyDeleted, copyCameBack
     case nodeJoined, joinRepeated, nameTakenOver, changeRefused, nodeCalledDown, nodeRemoved, nodeEnded
-    case lostNodeReturned, levelRaised, upgradeTakenBack
+    case lostNodeReturned, levelRaised, upgradeTakenBack, oldRulesOpened, oldSnapshotOpened
     case logForgotten, copyTurnedAway, olderDirectoryRefused, pauseLogged, nodeHindered, deliveredToDead
     case copyHalted
     case diedInFileCall, diedInRecovery, endedByDiskError, workRefused, workTakenAgain, snapshotFailed

@@ -10,7 +10,9 @@ import SynclineSimFiles
 /// finish.
 extension Simulation {
     func beginChaos() {
-        queue.schedule(.nemesis, at: now + .milliseconds(500) + nemesis.random.interval(from: .zero, to: swarm.calmMax))
+        // The first election is what matters with old logs.
+        let calm = Interval.milliseconds(swarm.hasOldLogs ? 0 : 500)
+        queue.schedule(.nemesis, at: now + calm + nemesis.random.interval(from: .zero, to: swarm.calmMax))
         queue.schedule(.phaseCheck, at: .zero + swarm.chaos)
         if let gap = swarm.growth?.scriptGap { queue.schedule(.scriptStep, at: now + gap) }
         moveKeys()
@@ -85,9 +87,9 @@ extension Simulation {
 
     private var hasOneState: Bool {
         (0..<swarm.shards).allSatisfy { shard in
-            let states = replicas(of: shard).filter { $0.host.replica.halted == nil }.map {
-                $0.host.replica.state.encoded()
-            }
+            let states = replicas(of: shard).map(\.host).filter {
+                $0.replica.halted == nil && $0.replica.state.rules == .newest
+            }.map { $0.replica.state.encoded() }
             return states.count == nodes.count && states.allSatisfy { $0 == states[0] }
         }
     }

@@ -14,6 +14,8 @@ package struct SimulationOptions: Sendable {
     /// Keep each node's last events as text.
     package var verbose = false
     package var keptEvents = 250
+    /// Reads the clusters from which the scenario `old-log` draws one.
+    package var oldClusters: @Sendable () -> [[OldLog]] = { [] }
 
     package init(seed: UInt64, scenario: Scenario) {
         self.seed = seed
@@ -82,8 +84,11 @@ package final class Simulation {
     private(set) var storeUser: StoreUser?
     private var keyCounter: KeyCounter?
     var serviceCheck: ServiceCheck?
-    /// Whether the witnesses know the history, which they do until the disks of all nodes go back.
-    var isWitnessed = true
+    let oldCluster: OldCluster?
+    /// Whether the models know the history, which they do not of old logs, or once the disks of all nodes go back.
+    var isWitnessed: Bool
+    /// Whether the witnesses know the logs, which is enough for the checkers of Raft.
+    var areLogsWitnessed: Bool { isWitnessed || oldCluster != nil }
     var checkers: Checkers
     var violations = ViolationLog()
     var nemesis: Nemesis
@@ -103,7 +108,12 @@ package final class Simulation {
         self.options = options
         var seeds = SeededRandom(seed: StableHash.combine(options.seed, StableHash.fnv1a(options.scenario.name.utf8)))
         var swarmRandom = SeededRandom(seed: seeds.next())
-        swarm = options.scenario.configure(&swarmRandom)
+        var drawn = options.scenario.configure(&swarmRandom)
+        do {
+            oldCluster = try drawn.hasOldLogs ? OldCluster(from: options.oldClusters(), &drawn, &swarmRandom) : nil
+        } catch { invariantFailure("an old log cannot be applied: \(error)") }
+        swarm = drawn
+        isWitnessed = oldCluster == nil
         names = NameTable(swarm: swarm)
         lanes = LaneTable(swarm: swarm)
         firstMap = (swarm.growth ?? .fixed(nodes: swarm.nodes)).firstMap(founders: swarm.nodes, shards: swarm.shards)
@@ -213,6 +223,7 @@ package final class Simulation {
     }
 
     private func runCluster() {
+        do { try oldCluster?.install(in: self) } catch { invariantFailure("an old log cannot be stored: \(error)") }
         for node in nodes.dropLast(swarm.hasLateFounder ? 1 : 0) { start(node) }
         for client in clients.indices {
             queue.schedule(.client(client), at: now + random.interval(from: .zero, to: .milliseconds(500)))

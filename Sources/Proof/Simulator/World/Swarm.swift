@@ -35,6 +35,8 @@ package struct Swarm: Sendable {
     package var digestInterval: UInt64 = 32
     /// Whether the last founder is away until the faults end, so that the cluster cannot form before.
     var hasLateFounder = false
+    /// Whether the disks begin as those of an `OldCluster`, which also decides the numbers of nodes and shards.
+    package var hasOldLogs = false
     package var loops = 1
     var ioThreads = 0
     var segmentBytes = 64 << 10

@@ -117,8 +117,7 @@ extension LoopCache {
 
     func count(in database: CacheDatabase, completion: @escaping (Result<KeyFigures, CacheFailure>) -> Void) {
         var figures = KeyFigures()
-        let query = CacheQuery.count(database, isDetailed: true)
-        sum(of: query, over: loop.map.shardIDs, noting: { figures.add($0) }) { result in
+        sum(of: .count(database), over: loop.map.shardIDs, noting: { figures.add($0) }) { result in
             guard case .success(let tally) = result else { return completion(result.map { _ in figures }) }
             figures.count = tally.count
             completion(.success(figures))

@@ -18,7 +18,7 @@ enum PeerQuestion: Sendable, ByteCodable {
     case leads
     /// The answer has a `StoredMessage` or nil for each of these ids.
     case bodies(ShardID, [UInt64])
-    /// The answer is empty, as it is from an older program that does not know the question.
+    /// The answer is empty.
     case echo
     /// The answer is the `LargestKeys` of the shards that the node leads.
     case largestKeys

@@ -158,6 +158,12 @@ extension ShardLoop {
             carryDetection(hosted.effects, shard)
         }
         if !hosted.effects.timeNotices.isEmpty { announce(hosted.effects.timeNotices, of: shard) }
+        if let leader = hosted.effects.olderLeader {
+            log.warning(
+                "the log grows without snapshots until the shard's leader is upgraded",
+                metadata: ["shard": "\(shard.rawValue)", "leader": "\(map.node(leader)?.name ?? "")"]
+            )
+        }
         if let reason = hosted.effects.halted {
             context.metrics.raft.halted.add(1)
             log.critical("a replica stopped", metadata: ["shard": "\(shard.rawValue)", "reason": "\(reason)"])

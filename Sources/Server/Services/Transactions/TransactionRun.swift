@@ -253,7 +253,7 @@ final class TransactionRun {
 
     /// Returns whether a convoy makes this attempt.
     private func joinConvoy() -> Bool {
-        // Beside older nodes no home holds keys, and what the homes can answer need not lose for ever.
+        // A hold may end before its commit, and what the homes can answer need not lose for ever.
         if attempts > ConvoyTable.heldAttempt, !body.plan.forwarded.isEmpty { convoys = nil }
         guard let convoys else { return false }
         let admission = convoys.admit(self, ticket(for: convoys), lost: lost)

@@ -38,7 +38,9 @@ package struct BackupReader: Sendable {
         guard (1...BackupWriter.version).contains(version) else {
             throw BackupError("\(name) has the unknown format \(version)", "use the version of syncline that wrote it")
         }
-        guard case .header(let header) = try next(), header.format == version else { throw damage("it has no header") }
+        guard case .header(let header) = try next(), (header.features == nil) == (version == 1) else {
+            throw damage("it has no header")
+        }
         return header
     }
 

@@ -27,9 +27,6 @@ package struct BackupHeader: Equatable, Sendable {
         }
     }
 
-    /// The oldest format that can hold it, so that a backup from before an upgrade suits the older program.
-    var format: UInt32 { features == nil ? 1 : BackupWriter.version }
-
     package init(id: UInt64, clusterID: [UInt8], time: UInt64, shardCount: UInt32, usesRedis: Bool, isSalvaged: Bool) {
         (self.id, self.clusterID, self.time) = (id, clusterID, time)
         (self.shardCount, self.usesRedis, self.isSalvaged) = (shardCount, usesRedis, isSalvaged)

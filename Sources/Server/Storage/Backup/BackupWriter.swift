@@ -39,7 +39,7 @@ package final class BackupWriter {
         var writer = ByteWriter()
         if totals.bytes == 0 {
             writer.raw(Self.magic)
-            if case .header(let header) = record { writer.u32(header.format) } else { writer.u32(Self.version) }
+            writer.u32(Self.version)
         }
         writer.u32(0)
         let start = writer.count
