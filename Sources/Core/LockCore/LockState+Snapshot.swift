@@ -81,9 +81,6 @@ extension SessionRecord: FieldList {
         try coder.field(&opened)
         try coder.field(&since)
         try coder.field(&results)
-        #if PLANTED_BUGS
-            try coder.field(&isEnded)
-        #endif
     }
 }
 
