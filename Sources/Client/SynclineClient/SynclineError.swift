@@ -49,7 +49,7 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
         public static let outOfMemory = Code(rawValue: "OOM")
         /// The key holds a collection, which only a Redis client can read.
         public static let wrongType = Code(rawValue: "WRONGTYPE")
-        /// The nodes refused the configured database. Older versions have only database 0.
+        /// The nodes refused the configured database.
         public static let noDatabase = Code(rawValue: "NODATABASE")
         /// There is no queue of this name.
         public static let noQueue = Code(rawValue: "NOQUEUE")

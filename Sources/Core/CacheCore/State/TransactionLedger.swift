@@ -34,7 +34,7 @@ package struct TransactionLedger: Sendable {
         }
     }
 
-    /// A shard that has never seen a transaction writes snapshots that older programs read.
+    /// A shard that has never seen a transaction has no tables in its snapshots.
     package var isUnused: Bool { storage.isEmpty }
 
     mutating func markUsed() { if storage.isEmpty { storage = [Tables()] } }

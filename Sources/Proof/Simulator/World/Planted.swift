@@ -350,7 +350,7 @@ package struct PlantedBug: Sendable {
             knownSeed: 48,
             others: [.members]
         ),
-        PlantedBug(name: "log-not-scrubbed", scenario: "trouble", checker: .liveness, seeds: 200, knownSeed: 21),
+        PlantedBug(name: "log-not-scrubbed", scenario: "trouble", checker: .liveness, seeds: 200, knownSeed: 35),
         PlantedBug(name: "step-back-forgotten", scenario: "trouble", checker: .clusterTime, seeds: 200),
         PlantedBug(name: "election-ignores-disks", scenario: "trouble", checker: .service, seeds: 200, knownSeed: 23),
         PlantedBug(name: "leads-without-lease", scenario: "trouble", checker: .service, seeds: 600, knownSeed: 405),

@@ -12,8 +12,8 @@ extension DataDirectory {
     /// The map on disk, or nil at feature level 1.
     package var storedMap: ClusterMap? { currentMap.withLock { $0 } }
 
-    /// Whether the directory began with this program, in a first start or a restore, and is still at level 1. Nobody
-    /// will want to take such a cluster back to an older program.
+    /// Whether the directory began in a first start or a restore, and its cluster is still forming. One of the first
+    /// release is at level 1 too, but has keys in all shards.
     package var isNewCluster: Bool { storedMap == nil && files.exists(path + "/new") }
 
     /// The map is durable on return, unless a newer one is there already. From the first map on, the programs of
