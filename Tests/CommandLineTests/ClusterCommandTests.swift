@@ -19,7 +19,7 @@ struct ClusterCommandTests {
     }
 
     /// Returns the fields that `/status` and `/v1/cluster` share.
-    private func view(_ nodes: [String], level: Int = 7, missing: Int = 0, risks: String = "") -> String {
+    private func view(_ nodes: [String], level: Int = 8, missing: Int = 0, risks: String = "") -> String {
         #""node":"a","version":"0.9.0","cluster_id":"c","ready":true,"nodes":[\#(nodes.joined(separator: ","))],"#
             + #""level":\#(level),"map_version":9,"missing_copies":\#(missing),"zone_risks":[\#(risks)],"#
             + #""settings":\#(Self.settings),"slots":[{"slot":0,"shard":1,"wanted":1}]"#
@@ -83,7 +83,7 @@ struct ClusterCommandTests {
 
     @Test("the doctor names nodes that are down, missing copies and an unfinished upgrade")
     func doctor() throws {
-        func findings(_ states: String..., level: Int = 7, missing: Int = 0) throws -> [String] {
+        func findings(_ states: String..., level: Int = 8, missing: Int = 0) throws -> [String] {
             let nodes = states.enumerated().map { member("n\($0)", $1) }
             let status = try sample(view(nodes, level: level, missing: missing))
             return MemberChecks.findings(status).map { "\($0.status) \($0.nodes) \($0.remedy?.prefix(6) ?? "")" }
@@ -96,7 +96,7 @@ struct ClusterCommandTests {
         #expect(try findings("active", "active", "active", "down") == [#"warning ["n3"] Bring "#])
         #expect(try findings("active", "active", "draining") == [#"warning ["n2"] Add a "#])
         #expect(try findings("active", level: 1) == ["warning [] Start "])
-        for level in 2...6 { #expect(try findings("active", level: level) == ["warning [] Run 's"]) }
+        for level in 2...7 { #expect(try findings("active", level: level) == ["warning [] Run 's"]) }
     }
 
     @Test("the doctor names the zones, the shards that depend on one, and nodes without one")

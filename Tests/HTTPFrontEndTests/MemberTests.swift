@@ -183,9 +183,12 @@ struct MemberTests {
     func upgrade() {
         var overview = ClusterOverview()
         overview.nodes = FakeCluster(nodes: 3, silent: [2]).members.map { ($0, nil) }
+        for place in 0..<3 { overview.nodes[place].member.level = ClusterMap.newestLevel }
         #expect(UpgradeState(level: 1, overview).waitsFor == "node-2 to answer, or to be left out")
         overview.nodes.removeLast(2)
         #expect(UpgradeState(level: 1, overview).waitsFor == "the next reports of the nodes")
+        overview.nodes[0].member.level = 7
+        #expect(UpgradeState(level: 7, overview).waitsFor == "node-0 to be restarted with the newer program")
         #expect(UpgradeState(level: ClusterMap.newestLevel, overview).waitsFor == nil)
     }
 

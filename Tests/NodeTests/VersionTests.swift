@@ -23,7 +23,7 @@ struct VersionTests {
         "0.12.0": ProgramFormats(level: 5, ruleSet: 9, peerVersion: 16),
         "0.13.0": ProgramFormats(level: 6, ruleSet: 9, peerVersion: 17),
         "0.14.0": ProgramFormats(level: 7, ruleSet: 10, peerVersion: 18),
-        "0.15.0": ProgramFormats(level: 7, ruleSet: 11, peerVersion: 19),
+        "0.15.0": ProgramFormats(level: 8, ruleSet: 11, peerVersion: 19),
     ]
 
     @Test("it changes whenever the level, the rule set or the peer version does")

@@ -234,7 +234,7 @@ struct ZoneTests {
         #expect(cluster.ask(.finishUpgrade(without: [])) == .upgradeFirst)
         #expect(cluster.ask(.finishUpgrade(without: [old])) == nil)
         cluster.rest()
-        #expect(cluster.map.level == 7 && cluster.spreads == ["abc"] && cluster.ask(.setZone(old, nil)) == .invalid)
+        #expect(cluster.map.level == 8 && cluster.spreads == ["abc"] && cluster.ask(.setZone(old, nil)) == .invalid)
     }
 
     @Test("an older node that is down keeps the way back open until it is given up")
@@ -247,8 +247,8 @@ struct ZoneTests {
         #expect(cluster.state(of: "node-2") == .down && cluster.map.level == 3)
         #expect(cluster.ask(.finishUpgrade(without: [])) == .upgradeFirst)
         #expect(cluster.ask(.finishUpgrade(without: [map.nodes[2].id])) == nil)
-        cluster.run(4)
-        #expect(cluster.map.level == 7)
+        cluster.run(5)
+        #expect(cluster.map.level == 8)
     }
 
     @Test("a zone's name is a value of a Kubernetes label")

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineAccessCore
+import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
@@ -54,5 +55,9 @@ struct AccessReplicaTests {
         #expect(request.replyInPlaceOfPeer(NodeID(2), among: linked) == .notLeader(hint: nil))
         linked[NodeID(2)] = PeerVersion.previous
         #expect(request.replyInPlaceOfPeer(NodeID(2), among: linked) == nil)
+        let finish = Request.cluster(.finishUpgrade(without: []))
+        #expect("\(finish.replyInPlaceOfPeer(NodeID(2), among: linked) as Any)".contains("upgradeFirst"))
+        linked[NodeID(2)] = PeerVersion.newest
+        #expect(finish.replyInPlaceOfPeer(NodeID(2), among: linked) == nil)
     }
 }

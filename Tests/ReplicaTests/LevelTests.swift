@@ -47,7 +47,7 @@ struct LevelTests {
         #expect(solo.replica.state.cluster.map?.level == (isRestored ? ClusterMap.newestLevel : nil))
     }
 
-    @Test("an older release's level rises when the last node has registered anew", arguments: [3, 5, 6] as [UInt64])
+    @Test("an older release's level rises when the last node has registered anew", arguments: [3, 5, 6, 7] as [UInt64])
     func laterLevels(level: UInt64) throws {
         var solo = try leader(isRestored: true, peerLevel: level)
         for _ in 0..<5 { solo.pass(milliseconds: 100) }
@@ -55,8 +55,8 @@ struct LevelTests {
         var report = MemberReport()
         report.registration.incarnation = 2
         solo.step(.cluster(.report(from: peer, report)))
-        for _ in 0..<6 { solo.pass(milliseconds: 100) }
-        #expect(solo.replica.state.cluster.map?.level == 7)
+        for _ in 0..<7 { solo.pass(milliseconds: 100) }
+        #expect(solo.replica.state.cluster.map?.level == 8)
     }
 
     @Test("a forming cluster takes grants for databases and channels")

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRaftCore
@@ -9,17 +10,19 @@ import Testing
 struct RulesTests {
     private static let empty = QueueCommand.publish(Publish(queue: "q", messages: [PublishMessage(body: [])]))
 
-    @Test("a leader logs those of 0.14.0 before anything else, and the newest once all replicas are upgraded")
+    @Test("a leader logs those of 0.14.0 before anything else, and the newest once the upgrade is finished")
     func raised() throws {
         var pair = try ReplicaPair()
+        pair.connect(version: PeerVersion.newest)
+        pair.follow(level: 7)
         let elected = pair.elect()
         let leader = try #require(elected)
         let raft = pair.replicas[leader].raft
         let first = try #require(raft.entries(after: .zero, through: raft.lastIndex).first { $0.kind == .command })
         #expect(try CommandEnvelope(decoding: first.payload).command == .rules(.previous))
         guard case .published = try pair.ask(leader, Self.empty) else { throw ReplicaPair.Unexpected() }
-        for (version, rules) in [(PeerVersion.previous, RuleSet.previous), (PeerVersion.newest, .newest)] {
-            pair.connect(version: version)
+        for (level, rules) in [(7, RuleSet.previous), (ClusterMap.newestLevel, .newest)] {
+            pair.follow(level: level)
             for _ in 0..<20 { pair.pass(milliseconds: 50) }
             for replica in pair.replicas { #expect(replica.state.rules == rules && replica.halted == nil) }
             #expect(pair.replicas[0].state.digest == pair.replicas[1].state.digest)
@@ -29,21 +32,16 @@ struct RulesTests {
         }
     }
 
-    @Test("a replica on 0.14.0 gets no log under the newest rules, and catches up once it is upgraded")
-    func withheld() throws {
+    @Test(
+        "a forming cluster has the newest at once, unless a link to 0.14.0 shows that it has formed",
+        arguments: [(nil, .newest), (PeerVersion.previous, .previous)] as [(UInt16?, RuleSet)]
+    )
+    func forming(version: UInt16?, rules: RuleSet) throws {
         var pair = try ReplicaPair()
-        pair.connect(version: PeerVersion.newest)
-        let elected = pair.elect()
-        let leader = try #require(elected)
-        pair.pass(milliseconds: 50)
-        let last = pair.replicas[leader].raft.lastIndex
-        pair.connect(version: PeerVersion.previous)
-        #expect(throws: ReplicaPair.Unexpected.self) { try pair.ask(leader, Self.empty) }
-        pair.pass(milliseconds: 100)
-        #expect(pair.replicas[leader].raft.lastIndex > last && pair.replicas[1 - leader].raft.lastIndex == last)
-        pair.connect(version: PeerVersion.newest)
-        for _ in 0..<4 { pair.pass(milliseconds: 50) }
-        #expect(pair.replicas.map(\.state.queues.messageCount) == [1, 1])
+        if let version { pair.connect(version: version) }
+        _ = pair.elect()
+        for _ in 0..<20 { pair.pass(milliseconds: 50) }
+        #expect(pair.replicas.map(\.state.rules) == [rules, rules])
     }
 
     @Test("a follower takes no snapshot under older rules, and names the leader of 0.14.0 that keeps them once")
@@ -81,25 +79,6 @@ struct RulesTests {
         #expect(steps.map(\.olderLeader) == [NodeID(2), nil, nil])
         #expect(steps.map { $0.snapshotJob != nil } == [false, false, true])
     }
-
-    @Test("a node without a replica may be older than the rules, and is told of a repetition as of a duplicate")
-    func repetitionForOlderNode() throws {
-        var pair = try ReplicaPair()
-        pair.connect(version: PeerVersion.newest)
-        let elected = pair.elect()
-        let leader = try #require(elected)
-        var publish = Publish(queue: "q", messages: [PublishMessage(body: [1])])
-        publish.producer = ProducerSequence(producer: "p", sequence: 1)
-        func status(at version: UInt16) throws -> [PublishStatus] {
-            pair.step(leader, .peerConnected(NodeID(3), version: version))
-            guard case .queue(let answer) = try pair.answer(leader, .queue(.publish(publish)), from: NodeID(3)),
-                case .published(let all) = answer.response
-            else { throw ReplicaPair.Unexpected() }
-            return all.map(\.status)
-        }
-        let statuses = try status(at: 18) + status(at: 18) + status(at: 19)
-        #expect(statuses == [.stored, .duplicate, .repeated])
-    }
 }
 
 /// Two replicas whose disks and network are always quick.
@@ -130,6 +109,12 @@ struct ReplicaPair {
 
     mutating func connect(version: UInt16) {
         for place in replicas.indices { step(place, .peerConnected(nodes[1 - place], version: version)) }
+    }
+
+    mutating func follow(level: UInt64) {
+        var map = ClusterMap(nodes: [], placement: [nodes], replicas: 2)
+        map.level = level
+        for place in replicas.indices { step(place, .cluster(.map(map))) }
     }
 
     mutating func elect() -> Int? {

@@ -79,10 +79,10 @@ struct GrowthFormatTests {
     }
 
     @Test(
-        "of older programs only 0.14.0 is let in, and only if the upgrade to it was finished",
+        "of older programs only 0.14.0 is let in, and only between the upgrade to it and the end of the next",
         arguments: [
             (7, 18, 18, true), (7, 17, 18, true), (6, 18, 18, true), (6, 17, 18, false), (6, 17, 17, false),
-            (7, 1, 17, false),
+            (7, 1, 17, false), (8, 18, 18, false), (8, 18, 19, true),
         ] as [(UInt64, UInt16, UInt16, Bool)]
     )
     func versions(level: UInt64, least: UInt16, most: UInt16, isLetIn: Bool) {

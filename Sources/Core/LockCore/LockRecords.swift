@@ -141,9 +141,8 @@ struct SessionRecord: SlotRecord {
     var since: UInt64
     var results = RememberedResults()
     #if PLANTED_BUGS
-        /// Ended, but kept because its waits were planted to survive it. A snapshot has the real format, and
-        /// so forgets this.
-        var isEnded = false
+        /// Ended, but kept because its waits were planted to survive it. A field of its own would change snapshots.
+        var isEnded: Bool { since == .max }
     #endif
 
     static let vacant = SessionRecord(

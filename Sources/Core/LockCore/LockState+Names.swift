@@ -146,6 +146,9 @@ extension LockState {
             ownerIndex.insert(SlotIndex.hash(owners[slot].name), slot)
         }
         for slot in 0..<sessions.end where sessions.contains(slot) {
+            #if PLANTED_BUGS
+                if sessions[slot].isEnded { continue }
+            #endif
             guard findSession(sessions[slot].id) == nil else { return false }
             indexSession(slot)
         }

@@ -107,7 +107,7 @@ extension LockState {
         var keepsWaits = false
         #if PLANTED_BUGS
             keepsWaits = limits.plantedBug == .grantWithoutSessionCheck && sessions[session].waitCount > 0
-            if keepsWaits { sessions[session].isEnded = true }
+            if keepsWaits { sessions[session].since = .max }
         #endif
         while !keepsWaits, sessions[session].firstWait != noSlot {
             endWait(sessions[session].firstWait, .refused(.sessionEnded(end)), into: &effects)

@@ -14,6 +14,8 @@ package struct HTTPError: Error, Equatable {
     /// The reason why the last address did not answer.
     package var cause: String?
     package var isTLSFailure = false
+    /// Whether a node has answered with success, but not in this version's form.
+    package fileprivate(set) var isUnreadable = false
     /// The reason why the first address did not answer.
     package fileprivate(set) var firstCause = ""
 
@@ -46,10 +48,12 @@ package struct HTTPResponse: Sendable {
             if type is any SnakeCaseReport.Type { decoder.keyDecodingStrategy = .convertFromSnakeCase }
             return try decoder.decode(type, from: Data(bytes))
         } catch {
-            throw HTTPError(
+            var error = HTTPError(
                 message: "the node's answer is not what this version expects",
-                remedy: "compare the output of syncline version with the version that the node logs at startup"
+                remedy: "if the node runs a release before 0.14.0, use the command line of that release"
             )
+            error.isUnreadable = true
+            throw error
         }
     }
 }

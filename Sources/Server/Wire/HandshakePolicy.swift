@@ -71,7 +71,7 @@ package struct HandshakePolicy: Sendable {
         let version = min(hello.maxVersion, own.maxVersion)
         // Either shows that the upgrade to the previous release was finished. A node that joins has no map yet.
         let isRolling = map?.level ?? 0 >= ClusterMap.pieceLevel || hello.minVersion >= PeerVersion.previous
-        let oldest = isRolling ? own.minVersion : own.maxVersion
+        let oldest = isRolling && map?.isUpgraded != true ? own.minVersion : own.maxVersion
         guard version >= max(hello.minVersion, oldest) else { throw .wrongVersion(min: oldest, max: own.maxVersion) }
         guard hello.target ?? own.node == own.node else { throw .otherNode(name: own.nodeName) }
         let isRemoved = map?.removed.contains(hello.node) == true

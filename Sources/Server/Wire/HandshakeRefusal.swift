@@ -33,7 +33,8 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
     case rival(cluster: [UInt8], born: UInt64)
 
     package static let upgradeAdvice =
-        "If it runs an older program, finish the upgrade to 0.14.0, or stop all nodes and start this version"
+        "If it runs an older program, finish the upgrade to 0.14.0, or stop all nodes and start this version. "
+        + "The first way needs 0.14.0 on every node, and is closed once the cluster has finished an upgrade beyond it"
 
     package var description: String {
         switch self {

@@ -64,8 +64,8 @@ final class TestCluster {
 
     /// A new cluster reaches the newest level soon after all its nodes have met. From then on its members can change.
     func waitForNewestLevel() throws {
-        try eventually("all nodes are at level 7") {
-            try nodes.allSatisfy { try $0.http("GET", "/v1/cluster").object["level"] as? Int == 7 }
+        try eventually("all nodes are at level 8") {
+            try nodes.allSatisfy { try $0.http("GET", "/v1/cluster").object["level"] as? Int == 8 }
         }
     }
 

@@ -115,10 +115,10 @@ def too_few(first):
 
 
 def test_upgrade_shows_the_level_and_each_nodes_program(cluster, first):
-    eventually("the cluster is at level 7", lambda: shown(first, "upgrade")["level"] == 7)
+    eventually("the cluster is at level 8", lambda: shown(first, "upgrade")["level"] == 8)
     version = first.http("GET", "/version").json["version"]
     eventually("all nodes tell their program", lambda: shown(first, "upgrade")["nodes"] == [
-        {"name": node.name, "version": version, "level": 7} for node in cluster])
+        {"name": node.name, "version": version, "level": 8} for node in cluster])
     assert "finished" in tool(first, "upgrade", "--finish").stdout
 
 

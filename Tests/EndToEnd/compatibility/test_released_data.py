@@ -5,13 +5,15 @@ import contextlib
 import os
 import shutil
 import time
+import uuid
+from pathlib import Path
 
 import pytest
 
 from harness import RELEASED, Cluster, eventually, fields, program, same
 from support.backups import fencing_token, restore
 from support.certificates import logged
-from support.released_data import BACKUP, FLAGS, set_clocks, state, three_nodes, unpack, zones
+from support.released_data import ADMIN_TOKEN, BACKUP, FLAGS, set_clocks, state, three_nodes, unpack, zones
 from support.small_disk import fill, small_disk
 
 pytestmark = pytest.mark.needs("c-compiler")
@@ -118,6 +120,28 @@ def test_a_node_that_comes_before_the_last_upgrade_is_finished_names_the_remedy_
             node.binary = program()
         cluster.start()
         check_state(cluster, noted["kept"], noted["state"])
+
+
+def test_the_newest_rules_wait_for_a_dead_node_of_the_last_release_until_it_is_given_up():
+    def is_id_freed_by_a_purge():
+        publish = ("QUEUE.PUBLISH", "fresh", "job", "ID", uuid.uuid4().hex)
+        first = client.must(*publish)
+        client.must("QUEUE.PURGE", "fresh")
+        return client.must(*publish) != first
+
+    with three_nodes() as cluster:
+        unpack(RELEASED / "data-551dac1.tar.xz", cluster)
+        for node in cluster[:2]:
+            node.start(wait=False)
+        cluster[0].wait_ready()
+        client, token = cluster[0].resp(), Path(cluster.path(ADMIN_TOKEN)).read_text()
+        eventually("the upgrade waits for the third node alone", lambda: cluster[0].http(
+            "GET", "/v1/cluster/upgrade").json["waits_for"] == "node-2 to answer, or to be left out")
+        assert not is_id_freed_by_a_purge()
+        eventually("it is given up", lambda: cluster[0].http(
+            "POST", "/v1/cluster/upgrade", '{"without": ["node-2"]}',
+            {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}).status < 300)
+        eventually("a purge frees ids", is_id_freed_by_a_purge)
 
 
 def test_an_upgrade_after_a_long_outage_keeps_leases_and_dedup_ids():

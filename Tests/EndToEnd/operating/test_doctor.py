@@ -9,6 +9,7 @@ import pytest
 from harness import HOST, Cluster, eventually, free_port, run, same
 from support.certificates import Authority, client_env, flags, linked
 from support.machine_faults import faults
+from support.seeds import answering
 from support.upgrade import start_beside_old
 
 pytestmark = pytest.mark.needs("c-compiler")
@@ -105,6 +106,20 @@ def test_a_node_of_the_last_release_is_a_warning(old_program):
         new, _, old = (node.http("GET", "/version").json["version"] for node in cluster)
         assert old != new, "the program still has the version of the last release"
         cluster.finds(0, f"warning versions: .*{old} on node-2; {new} on node-0 and node-1")
+
+
+def test_nodes_that_answer_as_an_earlier_release_are_not_taken_for_a_lost_majority():
+    def answer(_):
+        return b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\n{}"
+
+    with Cluster(3, flags=["--shards", 2]) as cluster:
+        cluster.start()
+        for node in cluster[1:]:
+            node.kill()
+        eventually("the links are gone", lambda: cluster[0].http("GET", "/health").json["nodes_connected"] == 1)
+        with answering(cluster[1].http_port, answer), answering(cluster[2].http_port, answer):
+            said = run(cluster.binary, "doctor", "--http", f"{HOST}:{cluster[0].http_port}", status=1).stdout
+        assert "a release before 0.14.0" in said and "--without-quorum" not in said, said
 
 
 def test_large_faults_are_failures(cluster):

@@ -15,7 +15,8 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     package static let zoneLevel: UInt64 = 4
     /// The feature level from which on keys can move between shards and leases can be short.
     package static let pieceLevel: UInt64 = 7
-    package static let newestLevel: UInt64 = pieceLevel
+    /// The feature level from which on no member runs 0.14.0, so that the shards can take the newest rules.
+    package static let newestLevel: UInt64 = 8
 
     /// A number that rises with each change.
     package var version: UInt64 = 0
@@ -64,6 +65,8 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
 
     /// Whether the founders have all met. Until then the cluster serves everything, but cannot change its members.
     package var isFormed: Bool { level >= Self.growingLevel }
+
+    package var isUpgraded: Bool { level >= Self.newestLevel }
 
     package subscript(option: ClusterOption) -> UInt64 {
         get { option.rawValue < options.count ? options[Int(option.rawValue)] : option.initial }

@@ -254,7 +254,10 @@ package struct PlacementDriver: Sendable {
         // A new leader has not heard from anybody yet.
         func mayRun(_ node: ClusterNode) -> Bool { answers(node.id, now) || now.since(began) < timing.answering }
         if let node = older.first(where: { !without.contains($0.id) || mayRun($0) }) {
-            let remedy = mayRun(node) ? "" : ", or give it up with --without \(node.name)"
+            let remedy =
+                without.contains(node.id)
+                ? ", or ask again when it has been stopped for some seconds"
+                : mayRun(node) ? "" : ", or give it up with --without \(node.name)"
             return .refused(.upgradeFirst, reason: "\(node.name) has an older program; upgrade it\(remedy)")
         }
         guard older.count == 1 else {

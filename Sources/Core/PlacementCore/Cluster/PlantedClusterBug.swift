@@ -12,9 +12,9 @@
         case plannerByLoad
         /// A node is removed from the map while it is in the cache's view.
         case removedWithLease
-        /// A leader proposes the newest rules, whatever the programs of the other replicas understand.
+        /// A leader proposes the newest rules, whatever the programs of the other nodes understand.
         case earlyRules
-        /// A leader serves under the rules of an older release while a replica is away.
+        /// A leader serves under the rules of an older release until the upgrade is finished.
         case servesUnderOldRules
         /// A replica takes a snapshot under such rules.
         case snapshotUnderOldRules

@@ -155,12 +155,3 @@ extension Delivery: ByteCodable {
         (priority, firstDelivered, origin) = try (priority & 0x7f, reader.read(), reader.read())
     }
 }
-
-extension QueueResponse {
-    /// The response as a node reads it that does not know rule set 11, or nil if that is the same.
-    package var withoutRepetitions: QueueResponse? {
-        // A repetition stores nothing.
-        guard case .published(let all) = self, all.first?.isDuplicate == true else { return nil }
-        return .published(all.map { Published(id: $0.id, status: $0.isDuplicate ? .duplicate : .stored) })
-    }
-}

@@ -104,7 +104,9 @@ extension Replica {
         guard snapshots.mayBegin(state, now: now), state.applied > raft.snapshotIndex else { return }
         // The formats of older releases are only read, and the first leader of this version ends their rules.
         guard state.rules >= .previous || isPlanted("snapshotUnderOldRules") else {
-            guard let leader = raft.leader, !isUpgraded(leader), snapshots.olderLeader != leader else { return }
+            guard let leader = raft.leader, leader != configuration.raft.id, !peerVersions.isUpgraded(leader),
+                snapshots.olderLeader != leader
+            else { return }
             (snapshots.olderLeader, effects.olderLeader) = (leader, leader)
             return
         }

@@ -18,6 +18,8 @@ package enum ClusterInput: Sendable {
 struct PlacementState: Sendable {
     /// Nil at feature level 1.
     var goal: MembershipGoal?
+    /// Whether the map has the newest feature level. Nil at level 1.
+    var isUpgraded: Bool?
     /// The placement that `goal` comes from has not settled.
     var isMoving = false
     /// Only the system shard's leader has one.
@@ -65,6 +67,7 @@ extension Replica {
             replacement.follow(map[shard])
             let goal = MembershipGoal(holders: map[shard].holders, version: map[shard].version)
             (placementState.goal, placementState.isMoving) = (goal, !map[shard].isSettled)
+            placementState.isUpgraded = map.isUpgraded
             leadership.home.follow(map: map.layout, as: shard)
             drive(.goal(goal), now, &effects)
         case .report(let node, let report):

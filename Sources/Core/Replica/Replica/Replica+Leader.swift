@@ -70,28 +70,15 @@ extension Replica {
     var hasLeftOldRules: Bool { nextRules >= .previous || isPlanted("servesUnderOldRules") }
 
     /// Runs before the leader proposes anything else but the time. No older program has a link, so only the newest
-    /// rules wait for the other replicas.
+    /// rules wait, and for all members: a node without a replica of the shard may be given one.
     mutating func raiseRules(_ now: Instant, _ effects: inout ReplicaEffects) {
         // A pause counts from the entry before its own, so no other may carry the time after the outage first.
         guard time.isSettled, time.pause ?? 0 == 0, nextRules < .newest else { return }
-        let areUpgraded = raft.membership.members.allSatisfy { isUpgraded($0.node) }
-        if !areUpgraded, isPlanted("servesUnderOldRules") { return }
-        let rules: RuleSet = areUpgraded || isPlanted("earlyRules") ? .newest : .previous
+        // A forming cluster has no link to 0.14.0, unless it has formed without this node's knowledge.
+        let isUpgraded = placementState.isUpgraded ?? peerVersions.keys.allSatisfy(peerVersions.isUpgraded)
+        if isPlanted("servesUnderOldRules"), !isUpgraded { return }
+        let rules: RuleSet = isUpgraded || isPlanted("earlyRules") ? .newest : .previous
         if rules > nextRules, proposeInternal(.rules(rules), now, &effects) { leadership.proposedRules = rules }
-    }
-
-    func isUpgraded(_ node: NodeID) -> Bool { node == configuration.raft.id || peerVersions.isUpgraded(node) }
-
-    /// A node of 0.14.0 may be given a replica after the rules have risen, and would halt on its log. This way the
-    /// replica stays empty, so the driver chooses another node unless this one is upgraded in time.
-    mutating func withholdLogFromPreviousRelease() {
-        guard nextRules == .newest else { return }
-        raftEffects.sendNow.removeAll { [peerVersions] envelope in
-            switch envelope.message {
-            case .append, .snapshotChunk: peerVersions[envelope.to] != nil && !peerVersions.isUpgraded(envelope.to)
-            default: false
-            }
-        }
     }
 
     /// Once in each leadership, until one is applied: a second one changes nothing.

@@ -20,11 +20,7 @@ extension Replica {
         case .lock(let response): reply(.answer(.lock(response)), id, to: node, &effects)
         case .queue(let response):
             var found = withBodies(response)
-            if let first = response.firstStamp {
-                found.answer.calendar = state.calendar.part(from: first)
-            } else if let older = response.withoutRepetitions, !isUpgraded(node) {
-                found.answer.response = older
-            }
+            if let first = response.firstStamp { found.answer.calendar = state.calendar.part(from: first) }
             reply(found, id, to: node, &effects)
         case .access(let response): reply(.answer(.access(response)), id, to: node, &effects)
         case .cluster(let answer): reply(.answer(.cluster(answer)), id, to: node, &effects)

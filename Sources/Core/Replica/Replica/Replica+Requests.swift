@@ -118,7 +118,7 @@ extension Replica {
 
     private static let maxScratch = 64 << 10
     private static let full = "too many requests are waiting for this shard"
-    static let lettersAwaitUpgrade = "the shard takes restored dead letters once all its nodes are upgraded"
+    static let lettersAwaitUpgrade = "the cluster takes restored dead letters once its upgrade is finished"
     static let crowded = "too many bytes wait to be committed"
 
     static func refusal(for shortage: Shortage) -> String {

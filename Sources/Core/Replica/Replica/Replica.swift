@@ -27,8 +27,6 @@ package struct Replica: Sendable {
 
     /// The newest peer protocol version of each node that this one has met since its start.
     var peerVersions = PeerVersions()
-    /// Whether any of them is that of 0.14.0, which is too much to find out at every step.
-    private var hasOlderPeer = false
     var clock = ClusterClock()
     var placementState = PlacementState()
     var lastTick = Instant.zero
@@ -165,11 +163,9 @@ package struct Replica: Sendable {
 
     private mutating func connected(to node: NodeID, version: UInt16, _ now: Instant, _ effects: inout ReplicaEffects) {
         peerVersions[node] = version
-        hasOlderPeer = !peerVersions.keys.allSatisfy(peerVersions.isUpgraded)
         noteLink(to: node, isUp: true)
         leadership.home.connectionChanged(node, isUp: true)
         drive(.peerConnected(node), now, &effects)
-        raiseRules(now, &effects)
         guard raft.membership.members.contains(where: { $0.node == node }) else { return }
         // A replica that has just started needs the time ahead of the entries, to tell old events from new ones.
         if isLeading { askClocks(now, &effects) } else { time.nextQuestion = .zero }
@@ -204,7 +200,6 @@ package struct Replica: Sendable {
 
     private mutating func absorb(_ now: Instant, _ effects: inout ReplicaEffects) {
         if raft.reluctance > .asked { hideFullDiskFromPreviousRelease() }
-        if hasOlderPeer { withholdLogFromPreviousRelease() }
         effects.persist.take(from: &raftEffects.persist)
         if let mark = raftEffects.persistMark { effects.persistMark = mark }
         effects.sendNow.take(from: &raftEffects.sendNow)

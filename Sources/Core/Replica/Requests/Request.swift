@@ -70,8 +70,14 @@ package enum Request: Sendable, Equatable {
     package func replyInPlaceOfPeer(_ peer: NodeID, among linked: PeerVersions) -> RoutedReply? {
         // Without a link the request would be lost, and its caller would wait a second for it to be sent again.
         guard linked[peer] != nil else { return .notLeader(hint: nil) }
-        guard case .queue(.restoreLetters) = self, !linked.isUpgraded(peer) else { return nil }
-        return .answer(.busy(reason: Replica.lettersAwaitUpgrade))
+        switch self {
+        case .queue(.restoreLetters) where !linked.isUpgraded(peer):
+            return .answer(.busy(reason: Replica.lettersAwaitUpgrade))
+        // 0.14.0 knows no level beyond its own, and would say that the upgrade is finished.
+        case .cluster(.finishUpgrade) where !linked.isUpgraded(peer):
+            return .answer(.cluster(.refused(.upgradeFirst, reason: "a running node has an older program; upgrade it")))
+        default: return nil
+        }
     }
 
     /// Whether the answer may be put off until there is a lock or a message.

@@ -96,7 +96,7 @@ enum ClusterRequests {
 
     private static func remedy(_ answer: HTTPResponse) -> String? {
         (try? answer.decoded(ProblemView.self))?.code == "upgrade_first"
-            ? "see for which nodes the cluster waits with: syncline cluster upgrade" : nil
+            ? "see for which nodes the cluster waits with: syncline cluster status" : nil
     }
 
     static func transfer(shard: Int?, to target: String?, _ addresses: [Endpoint]) async throws -> TransferView {

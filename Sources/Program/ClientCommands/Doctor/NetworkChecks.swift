@@ -58,6 +58,9 @@ struct NetworkChecks: Sendable {
     /// Returns nil unless something at the address has answered.
     private static func remedy(_ error: HTTPError) -> String? {
         if error.isDenial || error.isTLSFailure { return "To be let in, \(error.remedy)." }
+        if error.isUnreadable {
+            return "If the node runs a release before 0.14.0, stop all nodes and start this version on each."
+        }
         guard !error.isUnreachable else { return nil }
         return "Check the address and the node's log. Until a node has found a quorum, only the admin token works."
     }

@@ -17,7 +17,11 @@ struct ShardQuorum: Encodable, Sendable {
     }
 
     static func all(_ survey: ClusterSurvey, earlier: ClusterSurvey) -> [Self] {
-        let running = Set(survey.members.filter(\.isConnected).map(\.name))
+        // A node of an older release runs, so the advice for a lost majority would throw its writes away.
+        let unreadable = survey.failures.filter(\.error.isUnreadable).map { "\($0.address)" }
+        let running = Set(
+            survey.members.filter { $0.isConnected || unreadable.contains($0.httpAddress ?? "") }.map(\.name)
+        )
         let broken = survey.brokenLinks.map { $0.map(\.name) }
         return Dictionary(grouping: survey.samples.flatMap(\.status.shards), by: \.shard).values
             .map { Self($0, running, broken, survey, earlier) }.sorted { $0.shard < $1.shard }

@@ -47,10 +47,10 @@ extension Simulation {
                 shard: shard,
                 &violations
             )
-            if hasOldReplica(shard), !PreviousRelease.reads(operation) {
+            if hasOldMember, !PreviousRelease.reads(operation) {
                 violations.report(
                     .oldFormats,
-                    "node \(node.index) writes what an old replica of shard \(shard) cannot read"
+                    "node \(node.index) writes to shard \(shard) what an old member cannot read"
                 )
             }
             switch operation {

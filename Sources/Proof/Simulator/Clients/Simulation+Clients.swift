@@ -166,12 +166,8 @@ extension Simulation {
         }
         guard let id = operation.requestID, operation.request.isMutation else { return }
         if let witnessed = checkers.witnesses[operation.shard].answer(to: id) {
-            // A leader leaves out what the asking node may not know.
-            var older = witnessed
-            if case .queue(let response) = witnessed { older = .queue(response.withoutRepetitions ?? response) }
             violations.expect(
-                witnessed == .queue(answer.response)
-                    || swarm.growth?.origin == .previousRelease && older == .queue(answer.response),
+                witnessed == .queue(answer.response),
                 .replies,
                 "request \(id) of shard \(operation.shard) was answered \(answer.response), the log says \(witnessed)"
             )

@@ -56,6 +56,9 @@ struct GrowthSwarm: Sendable {
     func firstMap(founders: Int, shards: Int) -> ClusterMap {
         var nodes = (0..<founders).map { ClusterNode(name: SimNode.name(at: $0)) }
         for index in nodes.indices { nodes[index].registration.peerAddress = SimNode.address(at: index, moves: 0) }
+        for index in nodes.indices where origin == .previousRelease {
+            nodes[index].registration.level = ClusterMap.pieceLevel
+        }
         // The ring only breaks ties, and a small one is much cheaper.
         let virtualNodes = 4
         guard

@@ -107,12 +107,11 @@ extension Simulation {
         }
     }
 
-    /// Whether a node that runs the old program, or will again, has a replica of the shard.
-    func hasOldReplica(_ shard: Int) -> Bool {
+    /// Whether a member runs the old program, and so has a replica of any shard or may be given one.
+    var hasOldMember: Bool {
         swarm.growth?.origin == .previousRelease
             && present.contains {
-                nodes[$0].version == PeerVersion.previous
-                    && (committedMap ?? firstMap).shards[shard].lists(nodes[$0].id)
+                nodes[$0].version == PeerVersion.previous && (committedMap ?? firstMap).node(nodes[$0].id) != nil
             }
     }
 }

@@ -161,11 +161,14 @@ extension Simulation {
         let old = founders.filter { $0.version == PeerVersion.previous }
         guard let next = old.first else { return true }
         guard founders.allSatisfy(\.isUp), let map = committedMap else { return false }
-        // A shard whose replicas have all been upgraded raises its rules, and after that there is no way back.
-        let back = founders.first { node in
-            node.version != PeerVersion.previous
-                && map.shards.allSatisfy { shard in !shard.lists(node.id) || old.contains { shard.lists($0.id) } }
-        }
+        // An operator waits for each node, so that the upgrade does not finish beside one that has gone back.
+        guard
+            founders.allSatisfy({
+                map.node($0.id)?.registration.level ?? $0.registration.level == $0.registration.level
+            })
+        else { return false }
+        let isUnfinished = old.contains { map.node($0.id)?.state == .active }
+        let back = founders.first { isUnfinished && $0.version != PeerVersion.previous }
         if let back, !changes.hasGoneBack, nemesis.random.chance(1, in: 3) {
             probes.hit(.upgradeTakenBack)
             changes.hasGoneBack = true

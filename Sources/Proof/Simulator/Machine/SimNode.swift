@@ -129,6 +129,7 @@ final class SimNode {
         var registration = Registration()
         registration.peerAddress = address
         registration.weight = weight
+        if version == PeerVersion.previous { registration.level = ClusterMap.pieceLevel }
         return registration
     }
 

@@ -94,7 +94,7 @@ package struct PlantedBug: Sendable {
             knownSeed: 182
         ),
         PlantedBug(name: "install-below-floor", scenario: "cache", checker: .cacheLines, seeds: 60, knownSeed: 16),
-        PlantedBug(name: "keep-older-line", scenario: "cache", checker: .cacheLines, seeds: 60, knownSeed: 45),
+        PlantedBug(name: "keep-older-line", scenario: "cache", checker: .cacheLines, seeds: 60, knownSeed: 69),
         PlantedBug(name: "remove-before-expiry", scenario: "cache-homes", checker: .cacheLines, seeds: 40),
         PlantedBug(name: "short-lease-counted-long", scenario: "short-leases", checker: .cacheLines, seeds: 40),
         PlantedBug(
@@ -104,7 +104,7 @@ package struct PlantedBug: Sendable {
             seeds: 40,
             knownSeed: 5
         ),
-        PlantedBug(name: "drop-sent-data", scenario: "cache-volatile", checker: .cacheLines, seeds: 80, knownSeed: 80),
+        PlantedBug(name: "drop-sent-data", scenario: "cache-volatile", checker: .cacheLines, seeds: 80, knownSeed: 96),
         PlantedBug(name: "one-answer-for-all", scenario: "cache-together", checker: .cacheHistory, seeds: 5),
         PlantedBug(
             name: "answer-before-acknowledgements",
@@ -124,6 +124,7 @@ package struct PlantedBug: Sendable {
             scenario: "forgotten-log",
             checker: .leaderCompleteness,
             seeds: 60,
+            knownSeed: 3,
             others: [.electionSafety, .stateMachineSafety]
         ),
         PlantedBug(name: "time-stands-still", scenario: "time", checker: .clusterTime, seeds: 10),
@@ -199,7 +200,7 @@ package struct PlantedBug: Sendable {
             knownSeed: 4,
             others: [.commitOrder]
         ),
-        PlantedBug(name: "forget-early", scenario: "commits", checker: .commitAtomicity, seeds: 200),
+        PlantedBug(name: "forget-early", scenario: "commits", checker: .commitAtomicity, seeds: 200, knownSeed: 3),
         PlantedBug(name: "prepared-before-acks", scenario: "commits-lag", checker: .commitOrder, seeds: 10),
         PlantedBug(name: "decide-before-acks", scenario: "commits-lag", checker: .commitOrder, seeds: 10),
         PlantedBug(name: "collect-once", scenario: "commits", checker: .commitOrder, seeds: 20, knownSeed: 3),
@@ -296,7 +297,7 @@ package struct PlantedBug: Sendable {
             scenario: "blocking-pops",
             checker: .liveness,
             seeds: 200,
-            knownSeed: 99
+            knownSeed: 198
         ),
         PlantedBug(name: "delivery-not-pending", scenario: "groups-and-events", checker: .cacheDurability, seeds: 20),
         PlantedBug(name: "members-are-no-condition", scenario: "collections", checker: .commitOrder, seeds: 20),
@@ -313,7 +314,7 @@ package struct PlantedBug: Sendable {
             scenario: "trouble",
             checker: .commandReplies,
             seeds: 400,
-            knownSeed: 9199
+            knownSeed: 9278
         ),
         PlantedBug(name: "late-pop-dropped", scenario: "trouble", checker: .cacheDurability, seeds: 200, knownSeed: 7),
         PlantedBug(name: "answered-before-messages", scenario: "trouble", checker: .channels, seeds: 200, knownSeed: 4),
@@ -352,7 +353,7 @@ package struct PlantedBug: Sendable {
         ),
         PlantedBug(name: "log-not-scrubbed", scenario: "trouble", checker: .liveness, seeds: 200, knownSeed: 35),
         PlantedBug(name: "step-back-forgotten", scenario: "trouble", checker: .clusterTime, seeds: 200),
-        PlantedBug(name: "election-ignores-disks", scenario: "trouble", checker: .service, seeds: 200, knownSeed: 23),
+        PlantedBug(name: "election-ignores-disks", scenario: "trouble", checker: .service, seeds: 200, knownSeed: 40),
         PlantedBug(name: "leads-without-lease", scenario: "trouble", checker: .service, seeds: 600, knownSeed: 405),
         PlantedBug(
             name: "requests-behind-catch-up",
@@ -391,7 +392,7 @@ package struct PlantedBug: Sendable {
             scenario: "slots",
             checker: .cacheHistory,
             seeds: 400,
-            knownSeed: 190
+            knownSeed: 221
         ),
         PlantedBug(
             name: "late-readers-answered",
@@ -400,7 +401,7 @@ package struct PlantedBug: Sendable {
             seeds: 400,
             knownSeed: 1616
         ),
-        PlantedBug(name: "copy-misses-changes", scenario: "slot-commits", checker: .slots, seeds: 200, knownSeed: 4),
+        PlantedBug(name: "copy-misses-changes", scenario: "slot-commits", checker: .slots, seeds: 200, knownSeed: 16),
         PlantedBug(
             name: "flush-misses-range",
             scenario: "slot-counts",

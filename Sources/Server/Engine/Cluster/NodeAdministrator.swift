@@ -105,8 +105,7 @@ package final class NodeAdministrator: NodeAdministration {
                 served: known?.served ?? told.map { ServiceSet(rawValue: $0.served) }
             )
             (member.membership, member.copies) = (node.state, copies[node.id] ?? 0)
-            // Only a program of the newest level gets a link.
-            member.level = known == nil ? told?.level : ClusterMap.newestLevel
+            member.level = known == nil ? told?.level : registered.level
             member.zone = node.zone?.description
             member.weight = Double(registered.weight) / Double(NodeWeight.one.perMille)
             return (node.id, member)

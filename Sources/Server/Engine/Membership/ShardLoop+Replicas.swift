@@ -42,7 +42,7 @@ extension ShardLoop {
             let shard = replica.shard
             if let record = deletion(of: shard) {
                 delete(shard, record)
-            } else if old[shard] != newer[shard] || old.layout != newer.layout || !old.isFormed
+            } else if old[shard] != newer[shard] || old.layout != newer.layout || old.level != newer.level
                 || old.version == newer.version
             {
                 step(shard, .cluster(.map(newer)))

@@ -18,10 +18,15 @@ package struct UpgradeState: Sendable {
     init(level: UInt64, _ overview: ClusterOverview) {
         self.level = level
         nodes = overview.nodes.map { Node(name: $0.member.name, version: $0.report?.version, level: $0.member.level) }
-        let away = overview.nodes.map(\.member).filter {
+        let members = overview.nodes.map(\.member)
+        let older = members.filter { $0.isConnected && $0.level ?? 0 <= level }
+        let away = members.filter {
             !$0.isConnected && ($0.membership != .down || level >= ClusterMap.transactionLevel && $0.level == level)
         }
-        let reasons = away.map { "\($0.name) to answer, or to be left out" }.joined(separator: "; ")
-        waitsFor = level >= ClusterMap.newestLevel ? nil : away.isEmpty ? "the next reports of the nodes" : reasons
+        let reasons =
+            older.map { "\($0.name) to be restarted with the newer program" }
+            + away.map { "\($0.name) to answer, or to be left out" }
+        let awaited = reasons.isEmpty ? "the next reports of the nodes" : reasons.joined(separator: "; ")
+        waitsFor = level >= ClusterMap.newestLevel ? nil : awaited
     }
 }
