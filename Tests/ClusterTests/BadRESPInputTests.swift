@@ -173,8 +173,9 @@ extension RealProcesses {
                 let header = try #require(try PeerFrame.header(answer))
                 let body = answer.dropFirst(FrameHeader.byteCount).prefix(header.bodyBytes)
                 let reply = try Handshake.decodeReply(header, body: Array(body))
+                // A new cluster has no way back to the previous release.
                 #expect(
-                    reply == .refused(.wrongVersion(min: HandshakePolicy.minVersion, max: HandshakePolicy.maxVersion))
+                    reply == .refused(.wrongVersion(min: HandshakePolicy.maxVersion, max: HandshakePolicy.maxVersion))
                 )
                 try eventually("the node says so") { node.log.contains("does not speak protocol version") }
                 for member in cluster.nodes { try member.waitUntilReady() }
