@@ -73,6 +73,7 @@ private struct BackingStoreWorld {
         case .refused(_, let number, _, let reason): wrong.append("\(number) was refused: \(reason)")
         case .stored: wrong.append("no read named a version")
         case .setsDone: wrong.append("no SET came in the short form")
+        case .ran: wrong.append("no batch was sent")
         case .changes: wrong.append("nobody has subscribed")
         case .putDone, .synchronise: break
         }

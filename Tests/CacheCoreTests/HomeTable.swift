@@ -222,6 +222,7 @@ struct HomeTable {
             text = toShared ? "recall to shared" : "recall"
         case .putDone(_, _, _, let isStored): text = isStored ? "put done" : "put too late"
         case .setsDone: text = "sets done"
+        case .ran: text = "ran"
         case .changes: text = "changes"
         case .synchronise: text = "synchronise"
         case .refused: text = "refused"

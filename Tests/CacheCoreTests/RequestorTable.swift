@@ -190,6 +190,7 @@ final class RequestorTable {
             case .ack(_, _, let data, let isKept): "ack\(data == nil ? "" : " with data")\(isKept ? ", kept" : "")"
             case .synchronised: "synchronised"
             case .uses: "uses"
+            case .batch: "batch"
             case .subscribe: "subscribe"
             }
         }

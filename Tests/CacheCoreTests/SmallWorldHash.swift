@@ -198,6 +198,7 @@ extension WorldHash {
         case .clearing: add(6 as UInt64)
         case .grouped: add(7 as UInt64)
         case .awaitingRoom: add(8 as UInt64)
+        case .reserved: add(9 as UInt64)
         case .applied(_, let isFirst):
             add(5 as UInt64)
             add(isFirst)
@@ -225,7 +226,7 @@ extension WorldHash {
         case .evict(let version):
             add(5 as UInt64)
             add(version)
-        case .group, .prepared: invariantFailure("this world has no commits")
+        case .group, .prepared, .batch: invariantFailure("this world has no commits")
         }
     }
 }

@@ -194,7 +194,7 @@ extension SmallWorld {
             if entry.proposal.command == .removeAll(.zero) { history.clearing = new.version }
         case .sets: fail("SETs are checked one by one")
         case .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join, .remove,
-            .stand, .choose, .undo, .commit, .slot:
+            .stand, .choose, .undo, .commit, .slot, .effects:
             fail("a home does not propose \(entry.proposal.command)")
         }
     }

@@ -78,7 +78,8 @@ struct CacheTrackingTests {
         let talk = try CacheTalk(world, protocol: 3)
         let other = try CacheTalk(world)
         try talk.say("CLIENT TRACKING ON BCAST PREFIX a: PREFIX b:|GET x")
-        try other.say("SET a:1 1|SET x 1|SET b: 1|SET a:1 2")
+        try other.say("SET a:1 1|SET x 1|SET b: 1")
+        try other.say("SET a:1 2")
         #expect(try talk.heard() == Self.told("a:1") + Self.told("b:") + Self.told("a:1"))
         try talk.say("CLIENT TRACKING ON BCAST PREFIX x")
         try other.say("SET x 2")
@@ -151,7 +152,7 @@ struct CacheTrackingTests {
 
     @Test("a connection hears of a change behind the reply to its own write of the key, whenever that comes")
     func behindReply() throws {
-        let world = CacheWorld()
+        let world = CacheWorld(RESPServerConfiguration().relaxed)
         let talk = try CacheTalk(world, protocol: 3)
         try talk.say("CLIENT TRACKING ON|GET a|GET b")
         world.cache.holds = true
@@ -168,7 +169,7 @@ struct CacheTrackingTests {
 
     @Test("it does not wait long for that reply, which others may hold up")
     func heldUpReply() throws {
-        let world = CacheWorld()
+        let world = CacheWorld(RESPServerConfiguration().relaxed)
         let talk = try CacheTalk(world, protocol: 3)
         try talk.say("CLIENT TRACKING ON|GET a")
         world.cache.holds = true
@@ -182,7 +183,7 @@ struct CacheTrackingTests {
 
     @Test("an invalidation that overtakes the reply with the old value comes once more behind it")
     func overtaken() throws {
-        let world = CacheWorld()
+        let world = CacheWorld(RESPServerConfiguration().relaxed)
         let talk = try CacheTalk(world, protocol: 3)
         world.cache.store(CacheKey("a"), Array("old".utf8))
         try talk.say("CLIENT TRACKING ON")
@@ -206,7 +207,7 @@ struct CacheTrackingTests {
 
     @Test("an invalidation by prefix that overtakes a reply comes once more too")
     func overtakenBroadcast() throws {
-        let world = CacheWorld()
+        let world = CacheWorld(RESPServerConfiguration().relaxed)
         let talk = try CacheTalk(world, protocol: 3)
         try talk.say("CLIENT TRACKING ON BCAST PREFIX a")
         world.cache.holds = true

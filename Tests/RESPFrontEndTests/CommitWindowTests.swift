@@ -11,7 +11,7 @@ import Testing
 struct CommitWindowTests {
     private static let value = String(repeating: "x", count: 300 << 10)
 
-    private let world = CacheWorld()
+    private let world = CacheWorld(RESPServerConfiguration().relaxed)
     private var window: CommitWindow { world.services.configuration.budget.commits }
 
     /// Takes tickets of 64 KiB until there are none.

@@ -270,7 +270,7 @@ struct LargeRequestTests {
     func reset() throws {
         var configuration = RESPServerConfiguration()
         configuration.outboundBytes = 1_000
-        let talk = try CacheTalk(CacheWorld(configuration))
+        let talk = try CacheTalk(CacheWorld(configuration.relaxed))
         talk.cache.store(CacheKey("a"), [UInt8](repeating: 0x31, count: 2_000))
         talk.cache.holds = true
         try talk.say("GETDEL a|GETDEL b")

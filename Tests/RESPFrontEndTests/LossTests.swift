@@ -84,6 +84,7 @@ struct LossTests {
 
     @Test("so are answers that wait for their turn, however long, but not those that were sent or were not wanted")
     func waitingAnswers() throws {
+        let world = CacheWorld(RESPServerConfiguration().relaxed)
         let other = try CacheTalk(world)
         let worker = try CacheTalk(world)
         try other.say("RPUSH l " + (0..<9_000).map(String.init).joined(separator: " "))

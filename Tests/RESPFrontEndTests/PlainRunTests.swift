@@ -12,7 +12,7 @@ import Testing
 struct PlainRunTests {
     @Test("a pipeline has a bounded part of its writes under way", arguments: ["SET", "APPEND", "MSET"])
     func bytesInFlight(command: String) throws {
-        let talk = try CacheTalk()
+        let talk = try CacheTalk(CacheWorld(RESPServerConfiguration().relaxed))
         talk.cache.holds = true
         for key in 0..<12 { try talk.say(words: command, "k\(key)", String(repeating: "x", count: 300 << 10)) }
         #expect(talk.cache.held.count == 4)
@@ -23,7 +23,7 @@ struct PlainRunTests {
 
     @Test("each command has its own outcome, and is answered as soon as those before it are")
     func outcomes() throws {
-        let talk = try CacheTalk()
+        let talk = try CacheTalk(CacheWorld(RESPServerConfiguration().relaxed))
         try talk.say("SET h 7")
         talk.cache.hasHits = true
         talk.cache.holds = true
@@ -99,13 +99,13 @@ struct PlainRunTests {
 
     @Test("SETs that are answered at once keep their order around a command that waits")
     func answeredAtOnce() throws {
-        let talk = try CacheTalk()
+        let talk = try CacheTalk(CacheWorld(RESPServerConfiguration().relaxed))
         talk.cache.holds = true
         try talk.say("INCR n")
         talk.cache.holds = false
         #expect(try talk.say("SET a 1|SET b 2|GET a|SET a 3") == "")
         talk.cache.completeAll()
-        #expect(try talk.heard() == ":1/+OK/+OK/$1/1/+OK/" && talk.cache.calls.count == 5)
+        #expect(try talk.heard() == ":1/+OK/+OK/$1/1/+OK/")
     }
 
     @Test("what every answer is copied as stays small")

@@ -381,6 +381,7 @@ struct ScriptStoreTests {
         let talk = try CacheTalk()
         try talk.say("SCRIPT LOAD return(1)|EVAL return(2) 0")
         try talk.say((3...ScriptStore.maxScripts + 1).map { "EVAL return(\($0)) 0" }.joined(separator: "|"))
+        _ = try talk.heardLater()
         #expect(try talk.say("\(call)|EVALSHA \(SHA1.hexadecimal("return(2)")) 0") == ":1/" + unknown)
         let store = talk.world.services.scripts
         #expect(store.count == ScriptStore.maxScripts)

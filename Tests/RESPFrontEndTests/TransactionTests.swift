@@ -132,12 +132,12 @@ struct TransactionTests {
 
     @Test("MSET is one commit that keeps its place among the writes of its keys")
     func setAll() throws {
-        let talk = try CacheTalk()
+        let talk = try CacheTalk(CacheWorld(RESPServerConfiguration().relaxed))
         talk.cache.holds = true
-        try talk.say("SET a 0|MSET a 1 b 1|SET c 1|SET b 2")
+        try talk.say("SET a 0|MSET a 1 b 1|GET c|GET b")
         #expect(talk.cache.held.map(\.text) == ["write a"])
         talk.cache.complete()
-        #expect(talk.cache.held.map(\.text) == ["commit a b", "write c"])
+        #expect(talk.cache.held.map(\.text) == ["commit a b", "read c"])
     }
 
     @Test("commands, bytes, keys and watches are bounded")

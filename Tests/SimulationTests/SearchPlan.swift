@@ -116,7 +116,12 @@ struct SearchPlan: CustomTestStringConvertible {
         ),
         Self("commits-calm", reaches: [.commitCrowded, .commitKeysHeld], hitsPerSeed: [.commitUnknown: 0]),
         Self("convoys", reaches: [.convoyShared, .commitConflict]),
-        Self("job-queues", reaches: [.convoyRidden, .homePeeked]),
+        Self("job-queues", reaches: [.pipelineShared, .homePeeked]),
+        Self(
+            "batches",
+            seeds: 24,
+            reaches: [.batchRan, .batchesShared, .writeJoined, .pipelineShared, .commitKeysHeld]
+        ),
         Self("readers", reaches: [.shareConfirmed]),
         Self("io-threads", reaches: [.cacheWritten, .waitGranted]),
         Self("application", reaches: [.lockTaken, .orderReceived]),

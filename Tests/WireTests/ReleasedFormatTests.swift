@@ -52,6 +52,6 @@ struct ReleasedFormatTests {
         #expect(formatPin(requests, Request.encode, Request.init(decoding:)) == "9824c9b4 3c1ca1bc")
         #expect(formatPin(responses, Response.encode, Response.init(decoding:)) == "7ee5b0eb d856b7dd")
         #expect(formatPin(commands, ShardCommand.encode, ShardCommand.init(decoding:)) == "a58a1ca0 7aa485e8")
-        #expect(formatPin(answers, ShardAnswer.encode, ShardAnswer.init(decoding:)) == "45b6b1de d73b03c6")
+        #expect(formatPin(answers, ShardAnswer.encode, ShardAnswer.init(decoding:)) == "45b6b1de 2ce7b703")
     }
 }

@@ -27,12 +27,15 @@ BY_HTTP = "GET hit by HTTP"
 WITH_TOKEN = "SET EX with a token"
 ACROSS_SHARDS, SPREAD_SET = "script over two shards", "SET of spread keys"
 # The clients of these are all at the node that leads the keys, as those of Sentinel soon are.
-LEADER_SET, LEADER_MULTI, LEADER_MIX = AT_LEADER = (
-    "SET at the leader", "MULTI of three keys at the leader", "nine GETs to one SET at the leader")
+LEADER_SET, LEADER_MULTI, LEADER_MIX, LEADER_HSET, LEADER_SETS, LEADER_PIPELINE = AT_LEADER = (
+    "SET at the leader", "MULTI of three keys at the leader", "nine GETs to one SET at the leader",
+    "HSET of a new key at the leader", "pipelined SET at the leader", "mixed pipeline at the leader")
+FOLLOWER_MULTI, FOLLOWER_MIX = AT_FOLLOWER = (
+    "MULTI of three keys at a follower", "nine GETs to one SET in a pipeline at a follower")
 CROWD = 48
 SKEWED = [f"skewed:{number}" for number in range(2_000)]
 # The operations whose batches go over one connection.
-PIPELINED = ("pipelined script", "GET hit behind a SET")
+PIPELINED = ("pipelined script", "GET hit behind a SET", LEADER_PIPELINE, FOLLOWER_MIX)
 
 
 def mixed_request(keys: list[str], client: str, place: int, number: int) -> bytes:
@@ -49,6 +52,13 @@ def transaction(client: str, place: int, number: int) -> bytes:
         ("MULTI",), ("HSET", f"hash:{name}", "field", number), ("EXPIRE", f"hash:{name}", LEASE_SECONDS),
         ("INCR", f"count:{name}"), ("SET", f"set:{name}", BODY), ("EXEC",)]
     return b"".join(encode(*words) for words in commands)
+
+
+def mixed_command(client: str, place: int, number: int) -> bytes:
+    """Returns a write or a read of a string or a list, by its place in the pipeline."""
+    name = f"{client}:{place // 4}:{number}"
+    return [encode("SET", f"set:{name}", BODY), encode("LPUSH", "list", BODY), encode("GET", f"set:{name}"),
+            encode("RPOP", "list")][place % 4]
 
 
 def new_key(client: str, place: int, number: int) -> bytes:
@@ -78,6 +88,11 @@ REQUESTS: dict[str, Callable[[str, int, int], bytes]] = {
     LEADER_SET: new_key,
     LEADER_MULTI: transaction,
     LEADER_MIX: functools.partial(mixed_request, SKEWED),
+    LEADER_HSET: lambda client, place, number: encode("HSET", f"hash:{client}:{place}:{number}", "field", BODY),
+    LEADER_SETS: new_key,
+    LEADER_PIPELINE: mixed_command,
+    FOLLOWER_MULTI: transaction,
+    FOLLOWER_MIX: functools.partial(mixed_request, CACHED),
     SPREAD_SET: new_key,
 }
 # The operation, how many are sent at a time, and how often that is done at each node.
@@ -86,6 +101,8 @@ CELLS = [("SET", 1, 16), ("SET", 16, 4), ("SET", 256, 2), ("publish", 1, 16), ("
          ("GET hit", 1, 16), ("GET hit", 256, 2), ("GET hit behind a SET", 256, 2), (MGET, 1, 8),
          ("read-only script", 1, 8), (BY_HTTP, 1, 8), ("nine GETs to one SET", 256, 2), ("pipelined script", 64, 1),
          ("push", 16, 2), ("BLMOVE", 1, 4), (LEADER_SET, CROWD, 16), (LEADER_MULTI, CROWD, 4), (LEADER_MIX, CROWD, 16),
+         (LEADER_HSET, CROWD, 4), (LEADER_SETS, 16 * CROWD, 2), (LEADER_PIPELINE, 20, 4), (FOLLOWER_MULTI, CROWD, 4),
+         (FOLLOWER_MIX, 16, 16),
          (SPREAD_SET, 256, 2), (ACROSS_SHARDS, 1, 4), (WITH_TOKEN, 256, 2)]
 # The operations that do not run on a cluster with the default settings.
 CLUSTERS = {SPREAD_SET: SpreadLockstep, ACROSS_SHARDS: SpreadLockstep, WITH_TOKEN: GuardedLockstep}
@@ -135,10 +152,11 @@ class Driver:
 
     def nodes_for(self, operation: str) -> list[int]:
         """Returns the nodes that take the operation, and gives them the connections for it."""
-        if operation not in AT_LEADER:
+        if operation not in AT_LEADER + AT_FOLLOWER:
             return list(range(self.cluster.nodes))
         self.http[0].socket.sendall(http_get("/v1/cache/cached/line"))
         node = int(json.loads(http_body(self.http[0]))["home"].removeprefix("node-"))
+        node = (node + (operation in AT_FOLLOWER)) % self.cluster.nodes
         for number in range(len(self.clients[node]), CROWD):
             self.clients[node][f"client-{node}-{number}"] = Client(self.cluster, self.cluster.ports[node])
         if operation == LEADER_MIX:
@@ -149,7 +167,8 @@ class Driver:
 
     def run(self, operation: str, together: int, rounds: int, nodes: list[int]) -> None:
         """Sends batches to the nodes in turn."""
-        connections = 1 if operation in PIPELINED else min(together, CROWD if operation in AT_LEADER else CONNECTIONS)
+        most = CROWD if operation in AT_LEADER + AT_FOLLOWER else CONNECTIONS
+        connections = 1 if operation in PIPELINED else min(together, most)
         request = REQUESTS[operation]
         for number in itertools.islice(self.rounds, rounds):
             for node in nodes:

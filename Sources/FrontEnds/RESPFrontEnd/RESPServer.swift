@@ -5,6 +5,7 @@ import NIOPosix
 import Synchronization
 package import SynclinePorts
 import SynclineRESP
+import SynclineRedisCommands
 package import SynclineServices
 package import SynclineTLS
 
@@ -40,6 +41,16 @@ package final class RESPServer: Sendable {
         )
         self.group = group
         self.requests = requests
+    }
+
+    /// Returns what runs the batches of other nodes on a loop. Their scripts call this server's commands.
+    package var makeBatchRunner: @Sendable (any EventLoop) -> BatchRunner? {
+        { [services] loop in
+            let shared = services.scripts.loop(loop, services.configuration.budget)
+            return GuestBatches(on: loop, services.authenticator) {
+                ScriptHost(services.scripts, loop: shared, accessContext: $0, context: services)
+            }.runner
+        }
     }
 
     /// Connections now open.

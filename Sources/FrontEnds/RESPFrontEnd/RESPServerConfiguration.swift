@@ -22,8 +22,7 @@ package struct RESPServerConfiguration: Sendable {
     }
     /// Commands of one connection that may be unanswered before its input is left unread.
     package var pipelineDepth: Int
-    /// Whether a command waits for the answer to the one before it.
-    package var isPipelineStrict = false
+    package var pipelineOrder = PipelineOrder.redis
     /// The settings that Redis calls `maxmemory` and `maxmemory-policy`.
     package var store = (bytes: 0, policy: StorePolicy.noEviction)
     /// Bytes a client may leave unread, beyond what the socket holds, before it is cut off.
@@ -101,4 +100,14 @@ package struct RESPServerConfiguration: Sendable {
         self.trackedKeys = trackedKeys
         self.backlog = backlog
     }
+}
+
+/// Which of a connection's pipelined commands may take effect out of order.
+package enum PipelineOrder: String, Sendable {
+    /// Those on different keys may.
+    case relaxed
+    /// Redis' commands keep their order, except on keys whose writes need no log.
+    case redis
+    /// None may, also among those of locks and queues.
+    case strict
 }

@@ -162,6 +162,7 @@ final class ScriptRunner: ScriptRun {
         if !id.has(.data), let local = Local(rawValue: table[id].name) {
             // It asks the system, which takes as long as a whole slice.
             if local == .info { steps += ScriptLimits.stepsPerSlice }
+            if local == .info, host.isGuest { host.needsOwnNode = true }
             machine.resume(with: try answer(local, arguments))
             return nil
         }
@@ -170,6 +171,11 @@ final class ScriptRunner: ScriptRun {
         guard !command.request.hasWriteOptions else { throw origin.refusal(isRedisRule: true) }
         if host.accessContext.login.kind != .unchecked {
             let permissions = command.request.permissions(of: host.accessContext.login)
+            // The client's own node has to word a refusal, and to put it into its audit trail.
+            if host.isGuest, !permissions.allSatisfy(host.accessContext.login.may) {
+                host.needsOwnNode = true
+                throw RedisError("the script has to run at its client's node")
+            }
             do { try host.accessContext.require(permissions, for: table[id].name) } catch {
                 throw RedisError(line: error.line)
             }

@@ -256,6 +256,13 @@ package final class EncryptingCachePort: CachePort {
 
     package func renew(_ hold: TransactionHold, for time: Interval) { inner.renew(hold, for: time) }
 
+    /// A batch would carry plain values to another node.
+    package func shardForBatch(of keys: @autoclosure () -> [CacheKey]) -> ShardID? { nil }
+
+    package func submit(_: any Batch, to _: ShardID, timeout _: Interval, completion: @escaping (BatchResult) -> Void) {
+        completion(.declined)
+    }
+
     package var maxTransactionKeys: Int { inner.maxTransactionKeys }
 
     package func isLogged(_ key: CacheKey) -> Bool { inner.isLogged(key) }

@@ -29,6 +29,8 @@ package struct DurabilityRules: Sendable {
     }
 
     /// - Parameter key: The stored form.
+    package var areAllLogged: Bool { standard.isLogged && namespaces.allSatisfy { $0.1.isLogged } }
+
     package func durability(of key: UnsafeRawBufferPointer) -> CacheDurability {
         for (prefix, durability) in namespaces where CacheKey.name(of: key).starts(with: prefix) { return durability }
         return standard

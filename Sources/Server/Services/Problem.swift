@@ -3,6 +3,7 @@ package import SynclineFormats
 package import SynclineLockCore
 package import SynclineLoopSupport
 package import SynclinePorts
+package import SynclinePrimitives
 package import SynclineQueueCore
 
 /// A problem is an error as clients get it: a line in RESP, and a document after RFC 9457 in HTTP.
@@ -109,4 +110,16 @@ extension Problem {
     }
 
     private static func silence(of nodes: [String]) -> String { "\(nodes.joined(separator: ", ")) did not answer" }
+}
+
+/// The form of a command's error in the answer to a batch. Kinds travel by their codes, which never change.
+extension Problem: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(code, detail, redisDetail, ownWord) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        let code: String = try reader.read()
+        let kind = Kind.allCases.first { $0.names.code == code } ?? .invalid
+        try self.init(kind, reader.read(), inRedis: reader.read())
+        ownWord = try reader.read()
+    }
 }

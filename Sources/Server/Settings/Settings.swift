@@ -115,7 +115,7 @@ package struct Settings: Sendable {
     package var maxHTTPConnections: Int { values.integer("max-http-connections") }
     package var maxClients: Int { values.integer("max-clients") }
     package var pipelineDepth: Int { values.integer("pipeline-depth") }
-    package var isPipelineStrict: Bool { values.text("pipeline-order") == "strict" }
+    package var pipelineOrder: String { values.text("pipeline-order") ?? "" }
     package var idleTimeout: Interval? {
         values.integer("idle-timeout-ms") == 0 ? nil : values.interval("idle-timeout-ms")
     }

@@ -287,10 +287,11 @@ extension SettingDefinition {
             ),
         Self("pipeline-depth", .integer(1...1_000_000), default: "1024")
             .advanced("The number of unanswered requests beyond which the node stops reading from a connection."),
-        Self("pipeline-order", .choice(["relaxed", "strict"]), default: "relaxed")
+        Self("pipeline-order", .choice(["redis", "relaxed", "strict"]), default: "redis")
             .advanced(
-                "The order of a connection's pipelined commands. With `relaxed`, commands on different keys may "
-                    + "take effect out of order. With `strict`, they run one at a time as in Redis, which is slower."
+                "The order of a connection's pipelined commands. With `redis`, Redis' commands take effect in their "
+                    + "order. With `relaxed`, those on different keys may overtake each other, which is faster where "
+                    + "keys are spread. With `strict`, all other commands keep their order too, which is slower."
             ),
         Self("idle-timeout-ms", .integer(0...86_400_000), default: "0")
             .advanced(

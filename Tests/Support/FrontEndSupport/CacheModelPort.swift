@@ -68,6 +68,8 @@ final class CacheModelPort: CachePort {
     var holdFailure: CacheFailure?
     /// Other clients do this just before each commit.
     var beforeCommit: () -> Void = {}
+    /// Returns what the sender of a batch is told, in its order. Without it there are no batches.
+    var leader: ((any Batch) -> [BatchResult])?
     private(set) var commits: [CacheTransaction] = []
     private(set) var openHolds: Set<TransactionHold> = []
 
@@ -258,6 +260,12 @@ final class CacheModelPort: CachePort {
 
     func isLogged(_ key: CacheKey) -> Bool { !isOwner }
 
+    func shardForBatch(of keys: @autoclosure () -> [CacheKey]) -> ShardID? { leader == nil ? nil : ShardID(0) }
+
+    func submit(_ batch: any Batch, to _: ShardID, timeout _: Interval, completion: @escaping (BatchResult) -> Void) {
+        for ending in leader?(batch) ?? [] { deliver("batch") { completion(ending) } }
+    }
+
     func suitsPeek(_ key: CacheKey) -> Bool { !isOwner }
 
     func peek(_ keys: [CacheKey], maxBytes: Int, timeout: Interval, completion: @escaping ([LineData?]) -> Void) {
@@ -376,4 +384,10 @@ final class CacheModelPort: CachePort {
         trackings.removeAll { $0.key != nil }
         for tracker in told { tracker.invalidateAll() }
     }
+}
+
+extension CacheModelPort: LeaderKeys {
+    var version: CacheVersion { CacheVersion(index: index + 1) }
+
+    func value(of key: CacheKey) -> LineData? { data(key) }
 }

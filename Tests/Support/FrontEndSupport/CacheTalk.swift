@@ -123,3 +123,12 @@ final class CacheTalk {
         world.loop.run()
     }
 }
+
+extension RESPServerConfiguration {
+    /// The same with commands on different keys in flight side by side.
+    var relaxed: Self {
+        var copy = self
+        copy.pipelineOrder = .relaxed
+        return copy
+    }
+}

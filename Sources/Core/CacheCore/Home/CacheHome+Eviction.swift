@@ -60,9 +60,12 @@ extension CacheHome {
 
     private var freeKeys: (CacheKey) -> Bool {
         {
-            [directory, slots, end = slots?.closedEnd ?? mover.draining?.end, takesBusy = leavesOut(.evictBusyLines)]
+            [
+                directory, uncommitted, slots, end = slots?.closedEnd ?? mover.draining?.end,
+                takesBusy = leavesOut(.evictBusyLines)
+            ]
             key in
-            guard slots?.isLeaving(key.hash, before: end ?? 0) != true else { return false }
+            guard slots?.isLeaving(key.hash, before: end ?? 0) != true, !uncommitted.contains(key) else { return false }
             return takesBusy || directory.find(key).map { directory[$0].isAtRest } ?? true
         }
     }

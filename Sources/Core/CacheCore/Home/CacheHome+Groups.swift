@@ -47,7 +47,7 @@ extension CacheHome {
         case .group(let id) where asker.isReader && transactions.groups[id]?.isReader == true: false
         case .group(let id): id != asker.call.id && transactions.groups[id]?.endsByItself == false
         case .prepared(let id): transactions.prepared[id]?.isEnding != true
-        case .read, .write, .put, .expire, .evict: false
+        case .read, .write, .put, .expire, .evict, .batch: false
         }
     }
 

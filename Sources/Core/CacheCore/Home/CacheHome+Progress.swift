@@ -9,7 +9,8 @@ extension CacheHome {
     }
 
     mutating func newLineOperation(_ work: HomeWork, _ now: Instant) -> HomeOperation {
-        HomeOperation(work: work, gid: takeGid(), since: now, resendAt: now + configuration.resendInterval)
+        let notices = Notices(since: now, resendAt: now + configuration.resendInterval)
+        return HomeOperation(work: work, gid: takeGid(), notices: notices)
     }
 
     mutating func ask(
@@ -36,6 +37,9 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) {
+        if !invalidations.isEmpty, acknowledge(invalidation: gid, from: from, isKept: isKept, context, &effects) {
+            return
+        }
         guard let place = directory.find(key) else { return }
         guard directory[place].lineOperation?.gid == gid,
             let target = directory[place].lineOperation?.targets.firstIndex(of: from)
@@ -74,7 +78,7 @@ extension CacheHome {
         if let untold = lineOperation.untoldChanges.take() { feeds.tell(untold, into: &effects) }
         var command: CacheCommand?
         switch lineOperation.log {
-        case .filling, .proposed, .grouped, .awaitingRoom:
+        case .filling, .proposed, .grouped, .awaitingRoom, .reserved:
             line.lineOperation = lineOperation
             return
         case .clearing:
@@ -154,7 +158,7 @@ extension CacheHome {
         case .expire: statistics.expirations += 1
         case .evict where lineOperation.isPreparation: line.queue.insert(work, at: 0)
         case .evict: break
-        case .group: line.queue.insert(work, at: 0)
+        case .group, .batch: line.queue.insert(work, at: 0)
         case .prepared: break
         }
     }
@@ -183,6 +187,9 @@ extension CacheHome {
         }
         if case .slot = proposal.command { return placedMove(at: index, context, &effects) }
         if let index { proposed[index] = proposal }
+        if case .effects(let sets) = proposal.command {
+            return placed(writeSets: sets.count, isTaken: index != nil, &effects)
+        }
         if index != nil, case .expire(let entries) = proposal.command { proposedRemovals += entries.count }
         if index == nil, !refusePipelined(proposal, refusal, context, &effects) {
             for key in proposal.command.keys { refused(key, refusal, context, &effects) }
@@ -191,6 +198,7 @@ extension CacheHome {
 
     /// At the end of each turn: proposes the SETs, the owners' data and the removals that have come in it.
     package mutating func proposeGathered(into effects: inout HomeEffects) {
+        proposeWriteSets(&effects)
         Self.split(&gatheredSets, size: { $0.bytes }) {
             effects.proposals.append(HomeProposal(id: nil, floor: 0, command: .sets(SetList($0)), sets: $0))
         }
@@ -225,6 +233,7 @@ extension CacheHome {
 
     package var hasGathered: Bool {
         !gatheredSets.isEmpty || !gathered.isEmpty || !gatheredRemovals.isEmpty || !gatheredEvictions.isEmpty
+            || groupCommit.hasWaiting
     }
 
     /// The log takes nothing more for the moment. Whoever was told to release the line may have done so; nobody is told
@@ -280,12 +289,13 @@ extension CacheHome {
     ) {
         if case .group(let id) = work.kind { return turnAway(id, from: key, reason) }
         if case .evict = work.kind { return evictor.end(key) }
+        if case .batch(let id) = work.kind { return _ = batches.wake(id, at: key, isReserved: false) }
         guard let reason else { return }
         switch work.kind {
         case .write(let write): refuse(write.id, key, work.from, reason, &effects)
         case .read(let number, _):
             effects.send.append((work.from, .refused(key, number: number, isWrite: false, reason)))
-        case .put, .expire, .evict, .group, .prepared: break
+        case .put, .expire, .evict, .group, .prepared, .batch: break
         }
     }
 
@@ -319,6 +329,7 @@ extension CacheHome {
             }
         case .sets: applied(proposal.sets, as: own, response, context, &effects)
         case .removeAll: forgetExpiries()
+        case .effects(let sets): applied(writeSets: sets.count, context, &effects)
         case .expire(let entries):
             proposedRemovals -= entries.count
             for entry in entries { applied(entry.key, response, isFirst, context, &effects) }

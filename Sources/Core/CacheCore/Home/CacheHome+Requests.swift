@@ -32,10 +32,11 @@ extension CacheHome {
         case .read(let key, let number, let stored):
             accept(HomeWork(from: from, kind: .read(number: number, stored: stored)), key, context, &effects)
         case .write(let key, let write):
-            guard !repeatVerdict(write, key, from, &effects) else { return }
+            guard !uncommitted.hasRun(write.id, for: from), !repeatVerdict(write, key, from, &effects) else { return }
             accept(HomeWork(from: from, kind: .write(write)), key, context, &effects)
         case .put(let key, let gid, let reason, let data):
             accept(HomeWork(from: from, kind: .put(gid: gid, reason, data)), key, context, &effects)
+        case .batch(let batch): accept(batch, from: from, &effects)
         case .subscribe(let subscription): feeds.renew(subscription, from: from, into: &effects)
         case .hints(let hints):
             for (key, gid) in hints { hint(key, gid, from) }
@@ -45,7 +46,7 @@ extension CacheHome {
         advanceGroups(context, &effects)
     }
 
-    private mutating func stall(_ from: CacheMember, _ request: HomeRequest, _ effects: inout HomeEffects) {
+    mutating func stall(_ from: CacheMember, _ request: HomeRequest, _ effects: inout HomeEffects) {
         if stalled.count < configuration.maxStalled * weight { return stalled.append((from, request)) }
         let reason = HomeRefusal.busy(reason: "too many requests are waiting for the shard's home")
         switch request {
@@ -85,7 +86,7 @@ extension CacheHome {
         switch verdicts.lookup(write.id, floor: write.floor, from: from) {
         case .new: return false
         case _ where leavesOut(.forgottenVerdicts): return false
-        case .forgotten: statistics.staleMessages += 1
+        case .forgotten, .given(.ran): statistics.staleMessages += 1
         case .given(.refused(let refusal)):
             effects.send.append((from, .refused(key, number: write.id.number, isWrite: true, refusal)))
         case .given(.unchanged(let answer, let version, let earlier)):
@@ -132,7 +133,7 @@ extension CacheHome {
         case .read(let number, _):
             effects.send.append((work.from, .refused(key, number: number, isWrite: false, Self.crowded)))
         case .write(let write): refuse(write.id, key, work.from, Self.crowded, &effects)
-        case .group(let id): turnAway(id, from: key, Self.crowded)
+        case .group, .batch: refuse(work, key, Self.crowded, &effects)
         case .put, .expire, .evict, .prepared: conclude(work)
         }
     }
@@ -174,6 +175,7 @@ extension CacheHome {
         _ effects: inout HomeEffects
     ) -> Bool {
         guard serves(key) else { return divert(work, key, &effects) }
+        if uncommitted.contains(key) { return proceedUncommitted(work, key, &line, context, &effects) }
         if pipeline(work, key, &line, context, &effects) { return true }
         guard line.pipelined.isEmpty || leavesOut(.startWhilePipelined) else { return false }
         start(work, key, &line, context, &effects)
@@ -208,7 +210,7 @@ extension CacheHome {
         switch work.kind {
         case .write(let write): write.payload.needsCurrent
         case .group(let id): transactions.groups[id]?.awaits(key)?.needsCurrent ?? false
-        case .read, .put, .expire, .evict, .prepared: true
+        case .read, .put, .expire, .evict, .prepared, .batch: true
         }
     }
 
@@ -238,6 +240,7 @@ extension CacheHome {
             put(gid, reason, data, work, key, &line, current, context, &effects)
         case .group(let id): take(work, for: id, key, &line, current, context, &effects)
         case .evict(let version): evict(version, work, key, &line, current, context, &effects)
+        case .batch: reserve(&line, of: key, for: work, context, &effects)
         case .expire, .prepared: break
         }
     }
@@ -291,6 +294,7 @@ extension CacheHome {
         _ key: CacheKey,
         _ line: inout DirectoryLine,
         _ current: CacheCurrent,
+        mayOwn: Bool = true,
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) {
@@ -299,7 +303,7 @@ extension CacheHome {
         var state = LineState.invalid
         if !line.holders.isEmpty || grantsLine(of: key) {
             // An owner that asks has lost its line, or has the answer by now: it stays what it was to this home.
-            let isAlone = line.holders.allSatisfy { $0.member == work.from }
+            let isAlone = mayOwn && line.holders.allSatisfy { $0.member == work.from }
             state = isAlone && (line.isExclusive || !history.isShared(key.hash)) ? .exclusive : .shared
             line.hold(work.from, gid)
             line.isExclusive = state == .exclusive

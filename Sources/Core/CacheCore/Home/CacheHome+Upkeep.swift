@@ -37,6 +37,8 @@ extension CacheHome {
         guard phase != .idle else { return }
         repeatSynchronisation(context.now, &effects)
         repeatNotices(context, &effects)
+        repeatInvalidations(context, &effects)
+        declineLateBatches(now: context.now, &effects)
         findExpiries(context)
         if phase == .active { expireDue(context, &effects) }
         watchRoom(context, into: &effects)
@@ -87,29 +89,31 @@ extension CacheHome {
     ) {
         guard var lineOperation = line.lineOperation, lineOperation.gid == gid else { return }
         let count = lineOperation.targets.count
-        lineOperation.targets.removeAll { !view.contains($0) }
-        if lineOperation.targets.count < count {
-            statistics.expired += UInt64(count - lineOperation.targets.count)
-            forgetRemoved(&line)
-        }
-        if lineOperation.resendAt <= context.now, let notice = lineOperation.notice {
-            // A target whose link is down must hear soon after it is back.
-            let areLinked = lineOperation.targets.allSatisfy { connected.contains($0.node) }
-            let waited = areLinked ? context.now.since(lineOperation.since) : .zero
-            lineOperation.resendAt = context.now + configuration.resendInterval.backedOff(after: waited)
-            for target in lineOperation.targets { effects.send.append((target, notice)) }
-            let overdue = lineOperation.targets.filter { isOverdue($0, since: lineOperation.since, context.now) }
-            if !overdue.isEmpty {
-                lineOperation.since = context.now
-                effects.suspects += overdue
-            }
-        }
+        remind(&lineOperation.notices, context, &effects)
+        if lineOperation.targets.count < count { forgetRemoved(&line) }
         line.lineOperation = lineOperation
         if case .filling = lineOperation.log {
             open[gid] = nil
             effects.fills.append((key, gid))
         }
         advance(key, &line, context, &effects)
+    }
+
+    /// Stops waiting for the targets that are no members any more, and asks the others again when it is time.
+    mutating func remind(_ notices: inout Notices, _ context: HomeContext, _ effects: inout HomeEffects) {
+        let count = notices.targets.count
+        notices.targets.removeAll { !view.contains($0) }
+        statistics.expired += UInt64(count - notices.targets.count)
+        guard notices.resendAt <= context.now, let notice = notices.notice else { return }
+        // A target whose link is down must hear soon after it is back.
+        let areLinked = notices.targets.allSatisfy { connected.contains($0.node) }
+        let waited = areLinked ? context.now.since(notices.since) : .zero
+        notices.resendAt = context.now + configuration.resendInterval.backedOff(after: waited)
+        for target in notices.targets { effects.send.append((target, notice)) }
+        let overdue = notices.targets.filter { [since = notices.since] in isOverdue($0, since: since, context.now) }
+        guard !overdue.isEmpty else { return }
+        notices.since = context.now
+        effects.suspects += overdue
     }
 
     private mutating func expireDue(_ context: HomeContext, _ effects: inout HomeEffects) {

@@ -78,7 +78,7 @@ extension CacheHome {
                 // A writer reads its old value until it is answered, which may be after a subscriber has heard.
                 case .write(let write): line.gid(of: work.from) == write.gid && !feeds.covers(key)
                 case .put: true
-                case .read, .expire, .evict, .group, .prepared: false
+                case .read, .expire, .evict, .group, .prepared, .batch: false
                 }
             if keepsOwn { others.removeAll { $0 == work.from } }
             lineOperation.targets = others
@@ -240,7 +240,8 @@ extension CacheHome {
             directory[place].lineOperation?.work.from = from
             return
         }
-        guard case .written(let answer, let version, let earlier) = response else { return }
+        guard !uncommitted.hasRun(write.id, for: from), case .written(let answer, let version, let earlier) = response
+        else { return }
         sendAnswer(answer, version, earlier, write.id, key, from, &effects)
     }
 

@@ -53,6 +53,12 @@ package struct CacheHome: Sendable {
     var proposedRemovals = 0
     var nextGid: UInt64 = 1
     var transactions = HomeTransactions()
+    var batches = BatchQueue()
+    var uncommitted = UncommittedKeys()
+    var groupCommit = GroupCommit()
+    var invalidations = OrderedMap<UInt64, PendingInvalidation>()
+    /// That of the latest write set.
+    var lastVersion = CacheVersion.zero
 
     /// Of this term, whatever the epoch: nobody is granted anything before the earlier epochs' proposals have taken
     /// effect, or their changes would come unannounced.
@@ -113,6 +119,7 @@ package struct CacheHome: Sendable {
         lastPlaced = 0
         lastApplied = 0
         lastPrepare = 0
+        lastVersion = .zero
         feeds = ChangeFeeds()
         rest()
     }
@@ -227,6 +234,10 @@ package struct CacheHome: Sendable {
         forgetExpiries()
         nextGid = 1
         transactions = HomeTransactions()
+        batches = BatchQueue()
+        uncommitted = UncommittedKeys()
+        groupCommit = GroupCommit()
+        invalidations = OrderedMap()
     }
 
     /// The backing store has lost data: what was granted of it may be what another fill does not find any more. A new
@@ -271,10 +282,9 @@ package struct CacheHome: Sendable {
         let waiting = stalled
         stalled = []
         for (from, request) in waiting {
-            if case .write = request {
-                effects.resumed.append((from, request))
-            } else {
-                receive(from, request, context, into: &effects)
+            switch request {
+            case .write, .batch: effects.resumed.append((from, request))
+            default: receive(from, request, context, into: &effects)
             }
         }
     }
@@ -293,6 +303,10 @@ package struct HomeStatistics: Sendable, Equatable {
     package var staleMessages: UInt64 = 0
     package var expirations: UInt64 = 0
     package var evictions: UInt64 = 0
+    /// The batches that have run and those that were declined, and the writes that have run on uncommitted keys.
+    package var batches: UInt64 = 0
+    package var declinedBatches: UInt64 = 0
+    package var joinedWrites: UInt64 = 0
 
     package init() {}
 }

@@ -21,6 +21,11 @@ package struct HomeContext {
     let hasPeers: Bool
     /// The index of the version of the last entry that was applied.
     let index: UInt64
+    /// That of the log's next entry.
+    let nextIndex: UInt64
+
+    /// Whether the rules and the disk let the home run requests itself, and log their effects.
+    let takesWriteSets: Bool
 
     package init(
         store: CacheStore,
@@ -32,8 +37,15 @@ package struct HomeContext {
         awaitsDisk: Bool = false,
         maxDirtyBytes: Int = .max,
         hasPeers: Bool = false,
-        index: UInt64 = 0
+        index: UInt64 = 0,
+        nextIndex: UInt64 = 0,
+
+        takesWriteSets: Bool = false
     ) {
+
+        self.nextIndex = nextIndex
+
+        self.takesWriteSets = takesWriteSets && !store.isWrittenBack
         self.store = store
         self.transactions = transactions
         self.now = now

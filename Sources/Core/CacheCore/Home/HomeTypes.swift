@@ -200,6 +200,8 @@ struct HomeWork: Sendable {
         case group(RequestID)
         /// The line is kept until this transaction is finished.
         case prepared(TransactionID)
+        /// This batch has met the line taken, and runs again when its turn has come.
+        case batch(RequestID)
     }
 
     var from: CacheMember
@@ -235,15 +237,15 @@ struct HomeOperation: Sendable {
         case clearing
         /// A group or a prepared transaction has the line, and ends the line operation itself.
         case grouped
+        /// The line waits for a batch to run, which ends the line operation.
+        case reserved
         /// `isFirst`: it was carried out by this entry, not by an earlier one of the same request.
         case applied(CacheResponse, isFirst: Bool)
     }
 
     var work: HomeWork
     var gid: UInt64
-    /// Who has not acknowledged yet, and what they are asked.
-    var targets: [CacheMember] = []
-    @Rare var notice: CacheNotice?
+    var notices: Notices
     var log = Log.notNeeded
     /// What an owner had written without the log, and who keeps it until it is told that the log has it.
     @Rare var data: LineData?
@@ -257,8 +259,31 @@ struct HomeOperation: Sendable {
     var readers: Int32 = 0
     /// What the backing store has.
     @Rare var fill: CacheCurrent?
+
+    var targets: [CacheMember] {
+        _read { yield notices.targets }
+        _modify { yield &notices.targets }
+    }
+
+    var notice: CacheNotice? {
+        get { notices.notice }
+        set { notices.notice = newValue }
+    }
+}
+
+/// Who has not acknowledged yet, and what they are asked.
+struct Notices: Sendable {
+    var targets: [CacheMember]
+    @Rare var notice: CacheNotice?
     var since: Instant
     var resendAt: Instant
+
+    init(targets: [CacheMember] = [], notice: CacheNotice? = nil, since: Instant, resendAt: Instant) {
+        self.targets = targets
+        self.since = since
+        self.resendAt = resendAt
+        self.notice = notice
+    }
 }
 
 /// One word for something that is seldom there: line operations are moved often.

@@ -7,12 +7,15 @@ enum WriteVerdict: Sendable, Equatable {
     case unchanged(CacheAnswer, CacheVersion, earlier: [CacheOutcome])
     /// Nothing was done.
     case refused(HomeRefusal)
+    /// The answer to a batch that has changed nothing, or nil if it was declined.
+    case ran([UInt8]?)
 
     /// Answers that it stands for.
     var count: Int {
         switch self {
         case .unchanged(_, _, let earlier): 1 + earlier.count
         case .refused: 1
+        case .ran(let answer): 1 + (answer?.count ?? 0) >> 10
         }
     }
 }

@@ -13,6 +13,9 @@ struct OperationRun {
     private let now: UInt64
     private let wantsCauses: Bool
 
+    /// The bytes of popped members after which the further operations of a write are left to the next.
+    static let sharedAnswerBytes = 1 << 20
+
     /// - Parameters:
     ///   - version: of the first change; each further one is the next minor.
     ///   - now: as in `evaluate`.
@@ -33,6 +36,21 @@ struct OperationRun {
     /// Takes the collection in place of its stub, and leaves no second reference to it.
     mutating func swapCollection(with other: inout CacheCollection?) { swap(&current.collection, &other) }
 
+    mutating func carryOut(_ payload: WritePayload) -> (earlier: [CacheOutcome], last: CacheOutcome) {
+        var room = Self.sharedAnswerBytes
+        func outcome(of operation: CacheOperation) -> CacheOutcome {
+            guard room >= 0 else { return CacheOutcome(.refused(.answerTooLong), current.version) }
+            let outcome = carryOut(operation)
+            switch outcome.answer {
+            case .collection(.members(let members), _), .collection(.claimed(let members, _, _), _):
+                room -= members.bytes
+            default: break
+            }
+            return outcome
+        }
+        return (payload.earlier.map(outcome), outcome(of: payload.operation))
+    }
+
     mutating func carryOut(_ operation: CacheOperation) -> CacheOutcome {
         let change = operation.evaluate(current, now: now)
         let hadLapsed = wantsCauses && current.isExpired(now)
@@ -44,10 +62,7 @@ struct OperationRun {
         case .edit(var edit):
             edit.inverses = current.apply(edit)
             current.version = next
-            // A read or a claim by a new consumer ends with its creation.
-            if wantsCauses, edit.inverses.last?.removesConsumer == true {
-                causes.formUnion(ChangeCauses(.xgroupCreateconsumer))
-            }
+            if wantsCauses { causes.note(inverses: edit.inverses) }
             if edited.isEmpty { edited = [edit] } else { edited[0].append(edit) }
         }
         last = current.value == nil ? .remove : change.effect

@@ -71,13 +71,13 @@ package struct KeyChange: Sendable, Equatable {
 }
 
 extension CacheCurrent {
-    fileprivate func cost(as key: CacheKey) -> Int {
+    func cost(as key: CacheKey) -> Int {
         (collection?.cost ?? value?.count).map { key.bytes.count + CacheEntry.overhead + $0 } ?? 0
     }
 }
 
 extension CacheAnswer {
-    fileprivate var valueBytes: Int {
+    var valueBytes: Int {
         switch self {
         case .value(let value, _): value?.count ?? 0
         case .number(let text): text.count

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+package import SynclinePrimitives
 
 /// A string that is made of others, as by BITOP and PFMERGE.
 package struct StringMerge: Sendable, Equatable {
-    package enum Kind: Sendable { case and, or, xor, not, hyperLogLogs }
+    package enum Kind: UInt8, ByteCodable, Sendable { case and, or, xor, not, hyperLogLogs }
 
     package let kind: Kind
     /// The keys that it reads, each once. A merge of HyperLogLogs has its target first.
@@ -51,5 +52,17 @@ package struct StringMerge: Sendable, Equatable {
             }
         }
         return bits + repeatElement(0, count: length - common)
+    }
+}
+
+extension StringMerge: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(kind, sources, target, cancelsOut) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        kind = try reader.read()
+        sources = try reader.elements()
+        target = try reader.read()
+        cancelsOut = try reader.elements()
+        try reader.require(!sources.isEmpty, "sources of a merge")
     }
 }

@@ -83,6 +83,7 @@ extension HomeRequest: ByteCodable {
         case .sets(let sets): writer.put(Byte(7), sets)
         case .synchronised(let view, let policies, nil): writer.put(Byte(8), view, Fixed(policies))
         case .uses(let tags): writer.put(Byte(9), tags)
+        case .batch(let batch): writer.put(Byte(21), batch)
         case .subscribe(let subscription): writer.put(Byte(subscription.wantsCauses ? 20 : 10), subscription)
         case .synchronised(let view, let policies, let terms?): writer.put(Byte(11), view, Fixed(policies), terms)
         }
@@ -105,6 +106,7 @@ extension HomeRequest: ByteCodable {
         case 8: self = try .synchronised(view: reader.read(), policies: reader.u64())
         case 9: self = try .uses(reader.list(limit: RecentHits.capacity, "uses"))
         case 10: self = try .subscribe(reader.read())
+        case 21: self = try .batch(reader.read())
         case 20:
             var subscription: PrefixSubscription = try reader.read()
             subscription.wantsCauses = true
@@ -130,6 +132,7 @@ extension CacheNotice: ByteCodable {
         case .synchronise(let view): writer.put(Byte(6), view)
         case .refused(let key, let number, let isWrite, let refusal): writer.put(Byte(7), key, number, isWrite, refusal)
         case .setsDone(let numbers, let version): writer.put(Byte(8), numbers, version)
+        case .ran(let number, let answer): writer.put(Byte(21), number, answer.map(Blob.init))
         case .changes(let report) where report.causes.isEmpty: writer.put(Byte(9), report)
         case .changes(let report): writer.put(Byte(20), report, report.causes)
         case .stored(let key, let number, let grant, let data): writer.put(Byte(10), key, number, grant, data)
@@ -142,6 +145,7 @@ extension CacheNotice: ByteCodable {
         case 6: self = try .synchronise(view: reader.read())
         case 8: self = try .setsDone(reader.list(limit: CacheCommand.maxBatch, "sets"), reader.read())
         case 9: self = try .changes(reader.read())
+        case 21: self = try .ran(number: reader.read(), reader.bool() ? reader.batchAnswer() : nil)
         case 20:
             var report: ChangeReport = try reader.read()
             report.causes = try reader.list(limit: report.keys.count, "causes")

@@ -116,6 +116,8 @@ package enum HomeRequest: Sendable, Equatable {
     /// The keys that the sender's clients have used lately.
     case uses([KeyTag])
     case subscribe(PrefixSubscription)
+    /// Commands for the home to run, from feature level 8 on.
+    indirect case batch(CacheBatch)
 
     package static func == (left: HomeRequest, right: HomeRequest) -> Bool {
         switch (left, right) {
@@ -128,6 +130,7 @@ package enum HomeRequest: Sendable, Equatable {
         case (.ack(let a, let b, let c, let d), .ack(let e, let f, let g, let h)): a == e && b == f && c == g && d == h
         case (.synchronised(let a, let b, let c), .synchronised(let d, let e, let f)): a == d && b == e && c == f
         case (.uses(let a), .uses(let b)): a == b
+        case (.batch(let a), .batch(let b)): a == b
         case (.subscribe(let a), .subscribe(let b)): a == b
         default: false
         }
@@ -168,6 +171,8 @@ package enum CacheNotice: Sendable, Equatable {
     )
     /// The answer to the writes of these numbers, which came in `sets` and shared an entry. It grants no line.
     case setsDone([UInt64], CacheVersion)
+    /// The answer to a batch, which is nil if the home has declined it.
+    case ran(number: UInt64, [UInt8]?)
     /// Only for a node that has subscribed.
     case changes(ChangeReport)
     /// Inv.

@@ -40,6 +40,11 @@ package struct ChangeCauses: OptionSet, Sendable {
 
     package var all: [ChangeCause] { ChangeCause.allCases.filter { contains(Self($0)) } }
 
+    /// A read or a claim by a new consumer ends with its creation.
+    mutating func note(inverses: [CollectionEdit]) {
+        if inverses.last?.removesConsumer == true { formUnion(Self(.xgroupCreateconsumer)) }
+    }
+
     /// Adds what an operation has done. The last word on whether the key exists must be the true one.
     /// - Parameter hadLapsed: Whether the operation has met a value whose time had come.
     @inline(__always) mutating func note(_ operation: CacheOperation, leavesKey: Bool, hadLapsed: Bool) {

@@ -111,6 +111,7 @@ extension CacheHome {
     /// Keeps the changes whose invalidations an ending epoch no longer waits for.
     mutating func withholdUntoldChanges() {
         guard feeds.isWanted else { return }
+        feeds.withheld += uncommitted.loggedWrites.compactMap(ChangedKey.init)
         for (_, key) in open {
             feeds.withheld += directory.find(key).flatMap { directory[$0].lineOperation?.untoldChanges } ?? []
         }

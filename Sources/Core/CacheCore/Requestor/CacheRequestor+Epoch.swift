@@ -41,6 +41,7 @@ extension CacheRequestor {
         flushes = KeyTable()
         hints = []
         effects.isCleared = true
+        for number in batches.keys { batches.modify(number) { $0.sentAt = nil } }
         for place in lineOperations.places {
             let data = saved[lineOperations.key(place)]
             lineOperations[place].floor = 0
@@ -102,6 +103,7 @@ extension CacheRequestor {
         let terms = configuration.storeBytes.map { StoreTerms(policies: configuration.storePolicies, bytes: $0) }
         effects.send.append(.synchronised(view: view, policies: configuration.storePolicies.digest, terms: terms))
         for place in open where lineOperations[place].sentAt == nil { send(place, now, &effects) }
+        sendNewBatches(now, &effects)
     }
 
     /// Sends it, now or as soon as there is a home, and keeps it until it is answered.
@@ -119,7 +121,7 @@ extension CacheRequestor {
         switch lineOperations[place].kind {
         case .reading(let number): effects.send.append(.read(key, number: number))
         case .writing(var write):
-            write.floor = writesOpen.first?.key ?? nextWrite
+            write.floor = floor
             if lineOperations[place].isFollowed { write.payload = write.payload.inquiry }
             effects.send.append(.write(key, write))
         case .putting(let gid, let reason, let data): effects.send.append(.put(key, gid: gid, reason, data))
@@ -168,6 +170,7 @@ extension CacheRequestor {
             if isOpen(place, id), lineOperations[place].resendAt <= now { repeatRequest(place, now, &effects) }
         }
         for place in lineOperations.places { nextCheck = min(nextCheck, lineOperations[place].nextCheck) }
+        checkBatches(now, &effects)
     }
 
     /// Whether the place has not been given to a later line operation.
@@ -187,10 +190,7 @@ extension CacheRequestor {
     private mutating func expireCalls(_ place: Slot, _ now: Instant, _ effects: inout RequestorEffects) {
         let lineOperation = lineOperations[place]
         var left = lineOperation
-        let reason =
-            now < leaseEnd
-            ? "the key's home did not answer in time"
-            : "this node has no lease for its cache, since the system shard's leader has not answered in time"
+        let reason = lateness(now)
         let late = CacheCallFailure.unavailable(reason: reason)
         left.readers.removeAll {
             isLate($0, now)
@@ -225,6 +225,12 @@ extension CacheRequestor {
             if let unlogged { restore(unlogged, place, now, &effects) } else { close(place, now, &effects) }
         case .reading, .writing, .putting: break
         }
+    }
+
+    func lateness(_ now: Instant) -> String {
+        now < leaseEnd
+            ? "the key's home did not answer in time"
+            : "this node has no lease for its cache, since the system shard's leader has not answered in time"
     }
 
     private func isLate(_ call: CacheCall, _ now: Instant) -> Bool { call.deadline <= now }

@@ -39,6 +39,7 @@ extension CacheRequestor {
         case .putDone(let key, let gid, let version, let isStored):
             effects.settled.append((key, version, isStored))
             finishPut(key, gid, version, now, &effects)
+        case .ran(let number, let answer): finishBatch(number, answer, &effects)
         case .changes(let report): subscriber.receive(report, &effects)
         // The node's replica has lost the value that it named, so the read is sent again as if no answer had come.
         case .stored: statistics.staleMessages += 1

@@ -23,6 +23,7 @@ package struct CacheRequestor: ~Copyable {
     var nextWrite: UInt64 = 1
     /// Numbers of writes without an answer, and the places of their line operations.
     var writesOpen = OrderedMap<UInt64, Slot>()
+    var batches = OrderedMap<UInt64, OpenBatch>()
     /// Written back and not confirmed, for repetition.
     var flushes = KeyTable<Flush>()
     var hints: [(CacheKey, UInt64)] = []
@@ -70,6 +71,7 @@ package struct CacheRequestor: ~Copyable {
         nextRead = other.nextRead
         nextWrite = other.nextWrite
         writesOpen = other.writesOpen
+        batches = other.batches
         flushes = other.flushes
         hints = other.hints
         recentHits = other.recentHits
@@ -326,16 +328,17 @@ package struct CacheRequestor: ~Copyable {
 
     /// Whether a pop has been sent whose outcome is not known yet.
     package var hasOpenPops: Bool {
-        writesOpen.contains {
-            guard case .writing(let write) = lineOperations[$0.value].kind else { return false }
-            return write.payload.operations.contains(where: \.isPop)
-        }
+        batches.contains { $0.value.hasPops }
+            || writesOpen.contains {
+                guard case .writing(let write) = lineOperations[$0.value].kind else { return false }
+                return write.payload.operations.contains(where: \.isPop)
+            }
     }
 
     /// Nothing waits for time to pass.
     package var isIdle: Bool {
         lineOperations.isEmpty && flushes.isEmpty && hints.isEmpty && lines.dirtyCount == 0 && recentHits.tags.isEmpty
-            && subscriber.isIdle
+            && subscriber.isIdle && batches.isEmpty
     }
 
     /// Milliseconds since the oldest unlogged line was written; a tenth of a second is the unit.
@@ -356,13 +359,15 @@ package struct CacheRequestor: ~Copyable {
 
     // MARK: Calls
 
+    static var tooManyCalls: String { "too many calls are waiting for the shard's home" }
+
     private mutating func admit(_ call: CacheCall, _ effects: inout RequestorEffects) -> Bool {
         nextCheck = min(nextCheck, call.deadline)
         callCount += 1
         callBytes += call.bytes
         let reason: String
         if callCount > configuration.maxCalls * weight {
-            reason = "too many calls are waiting for the shard's home"
+            reason = Self.tooManyCalls
         } else if call.bytes > 0, callBytes / weight > configuration.maxCallBytes, callBytes > call.bytes {
             reason = "too many bytes are waiting for the shard's home"
         } else {

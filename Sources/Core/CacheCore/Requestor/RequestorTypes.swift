@@ -74,6 +74,7 @@ package struct RequestorEffects: Sendable {
     /// What pops have taken after their callers' time was up, in the order in which it is to be put back.
     package var unclaimed: [PoppedMembers] = []
     package var detours: [Detour] = []
+    package var endedBatches: [(token: UInt64, result: BatchResult)] = []
 
     package init() {}
 
@@ -117,6 +118,7 @@ package struct RequestorEffects: Sendable {
         settled.clear()
         unclaimed.clear()
         detours.clear()
+        endedBatches.clear()
     }
 }
 

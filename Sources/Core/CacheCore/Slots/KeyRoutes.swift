@@ -21,6 +21,8 @@ private struct SlotTraffic {
 /// it. So when the place of a slot changes, its new calls wait until the writes before them have ended.
 package struct KeyRoutes<Waiter> {
     package private(set) var layout: KeyLayout
+    /// That of the layout, which takes a look at all slots.
+    package private(set) var onlyShard: ShardID?
     private var traffic: [SlotTraffic]
     private var waiting: [(slot: Int, deadline: Instant, waiter: Waiter)] = []
     /// For each shard, the slots of which this node may have lines there.
@@ -28,6 +30,7 @@ package struct KeyRoutes<Waiter> {
 
     package init(slots: Int) {
         layout = KeyLayout(slots: slots)
+        onlyShard = layout.onlyShard
         traffic = Array(repeating: SlotTraffic(), count: slots)
         visitors = (0..<slots).map { [$0] }
     }
@@ -41,6 +44,7 @@ package struct KeyRoutes<Waiter> {
             visitors[Int(shard.rawValue)].append(place.slot)
         }
         guard layout.learn(place) else { return false }
+        onlyShard = layout.onlyShard
         let before = traffic[place.slot]
         traffic[place.slot] = SlotTraffic(changes: before.changes &+ 1, older: before.older + before.newer)
         return true

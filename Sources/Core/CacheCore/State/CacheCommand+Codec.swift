@@ -32,6 +32,7 @@ extension CacheCommand: ByteCodable {
         case .undo(let change): writer.put(Byte(23), change)
         case .commit(.piece(let id, let piece, let part)): writer.put(Byte(24), id, piece, part)
         case .slot(let command): writer.put(Byte(26), command)
+        case .effects(let sets): writer.put(Byte(28), sets)
         case .commit(.redirect(let place)): writer.put(Byte(27), place)
         }
     }
@@ -74,6 +75,7 @@ extension CacheCommand: ByteCodable {
         case 25: self = try .choose(reader.read(), reader.read())
         case 26: self = try .slot(reader.read())
         case 27: self = try .commit(.redirect(reader.read()))
+        case 28: self = try .effects(reader.list(limit: Self.maxBatch, "write sets"))
         case let tag: throw .unknownTag(what: "cache command", value: UInt64(tag))
         }
     }
@@ -89,6 +91,7 @@ extension CacheResponse: ByteCodable {
         case .setsDone(let skipped): writer.put(Byte(6), skipped)
         case .slot(let answer): writer.put(Byte(7), answer)
         case .cleared(let tally): writer.put(Byte(8), tally)
+        case .ran(let answer): writer.put(Byte(9), Blob(answer))
         }
     }
 
@@ -101,6 +104,7 @@ extension CacheResponse: ByteCodable {
         case 6: self = try .setsDone(skipped: reader.list(limit: CacheCommand.maxBatch, "sets"))
         case 7: self = try .slot(reader.read())
         case 8: self = try .cleared(reader.read())
+        case 9: self = try .ran(reader.batchAnswer())
         case let tag: throw .unknownTag(what: "cache response", value: UInt64(tag))
         }
     }

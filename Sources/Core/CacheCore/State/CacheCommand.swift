@@ -36,6 +36,8 @@ package enum CacheCommand: Sendable, Equatable {
     /// A restore's return to an earlier collection, from feature level 6 on.
     indirect case undo(KeyChange)
     indirect case slot(SlotCommand)
+    /// What the requests of one turn have changed at the home, from rule set 11 on.
+    case effects([WriteSet])
 
     /// Entries of one `sets`, `persist`, `expire`, `flushed` or `released`.
     package static let maxBatch = 1_024
@@ -59,7 +61,7 @@ package enum CacheCommand: Sendable, Equatable {
         case .persist(let entries): entries.map(\.key)
         case .expire(let entries), .evict(let entries): entries.map(\.key)
         case .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join,
-            .remove, .stand, .choose, .commit, .sets, .undo, .slot:
+            .remove, .stand, .choose, .commit, .sets, .undo, .slot, .effects:
             []
         }
     }
@@ -99,13 +101,15 @@ package enum CacheResponse: Sendable, Equatable {
     case slot(SlotAnswer)
     /// The answer to `removeAll` in a shard that has taken part in a move.
     indirect case cleared(ShardTally)
+    /// The answer to a batch.
+    case ran([UInt8])
 
     /// The answer to a `TransactionRequest`, if the entry was one.
     package var commitAnswer: TransactionAnswer? {
         switch self {
         case .commit(let answer): answer
         case .finished: .ended
-        case .written, .done, .setsDone, .slot, .cleared: nil
+        case .written, .done, .setsDone, .slot, .cleared, .ran: nil
         }
     }
 }
@@ -117,6 +121,8 @@ extension CacheCommand {
         case .write(_, let payload): payload.operation.needsRoom || payload.earlier.contains(where: \.needsRoom)
         case .sets: true
         case .commit(let command): command.needsRoom
+        // A full disk has kept these requests from running, and later ones may have built on them.
+        case .effects: false
         case .persist, .expire, .evict, .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced,
             .backingStoreCleared, .join, .remove, .stand, .choose, .undo, .slot:
             false

@@ -134,7 +134,7 @@ extension CacheState {
     }
 
     /// Must be called before the changes are made.
-    private mutating func remember(_ id: TransactionID?, with partners: [ShardID], _ changes: [KeyChange]) {
+    mutating func remember(_ id: TransactionID?, with partners: [ShardID], _ changes: [KeyChange]) {
         guard history != nil else { return }
         let undo = changes.map { change in
             guard change.effect != .none else { return change }
@@ -160,7 +160,7 @@ extension CacheState {
             remember(nil, with: [], [KeyChange(key: key, effect: effect)])
         }
         let kept = effect.relativeChange?.result?.bytes ?? 0
-        if old.bytes - kept > 1 << 20 { effects.discarded.append(old) }
+        if old.bytes - kept > Self.discardedBytes { effects.discarded.append(old) }
     }
 
     /// Redis may have later values than any replica, so nothing could be undone with it as the backing store.

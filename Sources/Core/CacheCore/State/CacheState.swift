@@ -13,8 +13,8 @@ package struct CacheState: Sendable {
     var fences = OrderedMap<CacheKey, UInt64>()
     /// Guarded keys that are remembered for each slot; above it the one with the lowest token is forgotten.
     package static let maxFences = 65_536
-    /// The bytes of popped members after which the further operations of an entry are left to the next.
-    static let sharedAnswerBytes = 1 << 20
+    /// What is larger is freed by another thread.
+    static let discardedBytes = 1 << 20
 
     /// The backing store as it was last met.
     package private(set) var backingStore = BackingStoreMark()
@@ -158,6 +158,7 @@ package struct CacheState: Sendable {
         case .choose(let member, let choice): leaseChoices.note(choice, of: member, in: view)
         case .commit(let command): return apply(command, version, stamp, &effects)
         case .slot(let command): return apply(command, index, stamp, &effects)
+        case .effects(let sets): for set in sets { apply(set, &effects) }
         }
         return .done
     }
@@ -274,19 +275,7 @@ package struct CacheState: Sendable {
         }
         var run = OperationRun(current, version, stamp, wantsCauses: effects.wantsChanges)
         if lent != nil { run.swapCollection(with: &lent) }
-        var room = Self.sharedAnswerBytes
-        func carryOut(_ operation: CacheOperation) -> CacheOutcome {
-            guard room >= 0 else { return CacheOutcome(.refused(.answerTooLong), run.current.version) }
-            let outcome = run.carryOut(operation)
-            switch outcome.answer {
-            case .collection(.members(let members), _), .collection(.claimed(let members, _, _), _):
-                room -= members.bytes
-            default: break
-            }
-            return outcome
-        }
-        let outcomes = payload.earlier.map(carryOut)
-        let last = carryOut(payload.operation)
+        let (outcomes, last) = run.carryOut(payload)
         if lent != nil, let collection = run.current.collection { store.takeBack(collection, of: key) }
         let effect = run.effect
         if case .none = effect {

@@ -17,7 +17,7 @@ package enum ConvoyLimits {
     package static let waiting: Int = 16_384
 }
 
-/// What a `ConvoyTable` knows of a transaction, and of those that follow it on its connection.
+/// What a `ConvoyTable` knows of a transaction.
 package struct ConvoyTicket: Sendable {
     package let member: UInt64
     package let keys: [CacheKey]
@@ -28,8 +28,7 @@ package struct ConvoyTicket: Sendable {
     package let attempt: Int
     /// The keys for which a peek will not do.
     package var heldKeys: [CacheKey] = []
-    /// The number of transactions.
-    package var size = 1
+
     /// Whether the node has to work out some value, so that it cannot just forward the operations.
     package var needsValues = true
     /// Whether it watches keys. Values from before its arrival would not show that one has come and gone.
@@ -86,7 +85,7 @@ package struct Convoy: Sendable {
     /// The earliest and the latest of the members' deadlines belong to these.
     private(set) var first: ConvoyTicket
     private(set) var last: ConvoyTicket
-    private(set) var size: Int
+    var size: Int { tickets.count }
     private var steps = 0
     private var bytes = 0
     private var hasResults = false
@@ -95,7 +94,7 @@ package struct Convoy: Sendable {
         (self.key, self.first, last) = (key, first, first)
         tickets = [first]
         named = KeyIndex(first.keys)
-        size = first.size
+
         needsValues = first.needsValues
         isLate = first.deadline <= now
     }
@@ -115,7 +114,7 @@ package struct Convoy: Sendable {
 
     /// Returns whether the transaction has become a member.
     mutating func take(_ ticket: ConvoyTicket, now: Instant) -> Bool {
-        guard size + ticket.size <= ConvoyLimits.members, isLate == (ticket.deadline <= now),
+        guard size < ConvoyLimits.members, isLate == (ticket.deadline <= now),
             ticket.deadline <= first.latestCompanion, last.deadline <= ticket.latestCompanion
         else { return false }
         let room = ConvoyLimits.keys - keys.count
@@ -123,7 +122,7 @@ package struct Convoy: Sendable {
             return false
         }
         for key in ticket.keys { named.insert(key) }
-        size += ticket.size
+
         needsValues = needsValues || ticket.needsValues
         if ticket.deadline < first.deadline { first = ticket }
         if ticket.deadline > last.deadline { last = ticket }
@@ -137,7 +136,7 @@ package struct Convoy: Sendable {
     /// Returns whether each member needs all of these keys.
     package func isCommon(_ wanted: [CacheKey]) -> Bool {
         guard !tickets.contains(where: \.hasGuesses) else { return false }
-        return size == 1 || size == tickets.count && tickets.allSatisfy { wanted.allSatisfy($0.keys.contains) }
+        return size == 1 || tickets.allSatisfy { wanted.allSatisfy($0.keys.contains) }
     }
 
     package func holdTime(now: Instant) -> Interval { isCommon(held.keys) ? first.timeLeft(now) : patience }

@@ -69,13 +69,11 @@ package struct ConvoyTable: Sendable {
     /// A transaction begins an attempt.
     /// - Parameter lost: The key at which its last attempt was overtaken.
     package mutating func admit(_ ticket: ConvoyTicket, lost: CacheKey?) -> Admission {
-        guard ticket.keys.count <= ConvoyLimits.memberKeys * ticket.size, ticket.attempt <= Self.lastAttempt else {
+        guard ticket.keys.count <= ConvoyLimits.memberKeys, ticket.attempt <= Self.lastAttempt else {
             return .outside
         }
-        // A connection's transactions are a convoy by themselves.
-        let own = ticket.size > 1 ? ticket.keys.first ?? CacheKey("pipeline \(ticket.member)") : nil
-        guard let wanted = busyKey(among: ticket.keys) ?? lost ?? ticket.keys.first(where: isCrowded) ?? own
-        else {
+
+        guard let wanted = busyKey(among: ticket.keys) ?? lost ?? ticket.keys.first(where: isCrowded) else {
             return ticket.attempt == 1 ? .uncontended : .outside
         }
         let key = claims[wanted] ?? wanted

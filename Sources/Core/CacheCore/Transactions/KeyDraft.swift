@@ -14,6 +14,13 @@ package struct KeyDraft {
     private var logBytes = 0
     /// The home's copy with those operations, while the draft has only a stub.
     private var copy: DraftTicket?
+    /// Whether it keeps its `effect` and `causes` in place of its `operations`, as it does at the home itself.
+    package var keepsEffect = false
+    /// The sum of the changes of a collection, as one element or none.
+    private var edited: [CollectionChange] = []
+    private(set) var causes: ChangeCauses = []
+    /// The key from which it has its value, if that has not been replaced since.
+    package var source: CacheKey?
 
     package init(
         value: [UInt8]? = nil,
@@ -30,12 +37,34 @@ package struct KeyDraft {
 
     package var operations: [CacheOperation] { current.collection == nil ? [summary(if: .always)] : log.operations }
 
+    /// What the operations have made of the key, with the time that is left in place of its expiry.
+    var effect: CacheEffect {
+        guard isChanged else { return .none }
+        guard let value = current.value else { return .remove }
+        guard current.collection != nil, var change = edited.first else {
+            return .store(value, expiresAt: current.expiresAt)
+        }
+        change.result = current.collection
+        return .edit(change)
+    }
+
     /// Also returns whether the operation has changed the key.
     package mutating func carryOut(_ operation: CacheOperation, valueBytes: Int) -> (
         answer: CacheAnswer, isChange: Bool
     ) {
         let change = evaluate(operation)
+        defer {
+            if keepsEffect, change.effect.isChange {
+                causes.note(operation, leavesKey: current.value != nil, hadLapsed: false)
+            }
+        }
         switch change.effect {
+        case .edit(let edit) where keepsEffect:
+            if edit.base != nil { source = nil }
+            causes.note(inverses: current.apply(edit))
+            if edited.isEmpty { edited = [edit] } else { edited[0].append(edit) }
+            isChanged = true
+            return (change.answer, true)
         case .edit(let edit):
             if edit.base != nil {
                 log = OperationLog()

@@ -26,8 +26,6 @@ package enum PlantedTransactionBug: String, Sendable, CaseIterable {
     case neverHeldEarly
     /// What a peek has read is no condition of the commit.
     case peekIsNoCondition
-    /// A connection's later transactions stay in a convoy that an earlier one has left.
-    case ridersOvertake
 
     // The home.
     /// A prepare is answered before the other holders have released their lines.

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
 
 /// A union, intersection or difference.
 package struct Combination: Sendable, Equatable {
-    package enum Kind: Sendable { case union, intersection, difference }
+    package enum Kind: UInt8, ByteCodable, Sendable { case union, intersection, difference }
 
-    package enum Aggregate: Sendable { case sum, min, max }
+    package enum Aggregate: UInt8, ByteCodable, Sendable { case sum, min, max }
 
     package enum Goal: Sendable, Equatable {
         case members

@@ -17,7 +17,9 @@ extension Replica {
             awaitsDisk: awaitsDiskUntil != nil,
             maxDirtyBytes: configuration.maxDirtyCacheBytes,
             hasPeers: !raft.isOnlyVoter,
-            index: state.cache.version(at: state.applied).index
+            index: state.cache.version(at: state.applied).index,
+            nextIndex: state.cache.version(at: raft.lastIndex.next).index,
+            takesWriteSets: logsEffects()
         )
     }
 
@@ -53,6 +55,7 @@ extension Replica {
                 case .done: return
                 }
             }
+            if case .batch(let batch) = request, !isNew(batch, from: from) { return emitHome(now, &effects) }
             leadership.home.receive(from, request, homeContext(now), into: &leadership.homeEffects)
         case .filled(let key, let number, let current):
             leadership.home.filled(key, number: number, current, homeContext(now), into: &leadership.homeEffects)
@@ -161,10 +164,11 @@ extension Replica {
                 acknowledged: proposal.acknowledged,
                 command: .cache(proposal.command)
             )
-            // Only SETs are applied as they were proposed: the values of other commands may have spare room.
+            // Other commands are decoded again when they are applied, because their values may have spare room.
             let result =
-                if case .sets = proposal.command { append(envelope, now, &effects) } else {
-                    append(envelope.encoded(), now, &effects)
+                switch proposal.command {
+                case .sets, .effects: append(envelope, now, &effects)
+                default: append(envelope.encoded(), now, &effects)
                 }
             switch result {
             case .appended(let place, _): index = place

@@ -64,6 +64,9 @@ extension Replica {
     /// By which a command that is appended now will be applied.
     var nextRules: RuleSet { max(state.rules, leadership.proposedRules ?? state.rules) }
 
+    /// Whether the home may log effects. It is mutating only so that the replica is not copied.
+    mutating func logsEffects() -> Bool { state.rules >= .newest && shortage == nil }
+
     /// Whether the leader knows the time, and has left the rules of older releases behind.
     var mayPropose: Bool { time.isSettled && hasLeftOldRules }
 

@@ -127,6 +127,7 @@ package struct ShardState: Sendable {
             effects.cache.responses.append((entry.index.rawValue, .done))
         case .cache(.sets(let sets)): apply(sets, envelope, entry.index, &effects.cache)
         case .cache(let command):
+            if case .effects(let sets) = command { remember(sets, envelope) }
             let response = cache.apply(command, index: entry.index, stamp: stamp, into: &effects.cache)
             effects.cache.responses.append((entry.index.rawValue, response))
             finish(id, .cache(response), into: &effects)
@@ -167,6 +168,18 @@ package struct ShardState: Sendable {
             return true
         }
         effects.responses.append((index.rawValue, response))
+    }
+
+    /// The home has looked each of these requests up before it ran it, so none is a repetition.
+    private mutating func remember(_ sets: [WriteSet], _ envelope: CommandEnvelope) {
+        var single = envelope
+        for set in sets {
+            if set.id.origin != single.request.origin || set.floor != single.acknowledgedBelow {
+                (single.request, single.acknowledgedBelow) = (set.id, set.floor)
+                requests.acknowledge(single)
+            }
+            requests.noteDone(set.id, .cache(set.response))
+        }
     }
 
     private mutating func raise(to newer: RuleSet, _ context: ApplyContext) {

@@ -39,6 +39,8 @@ struct CacheFlights {
     private var keys: [UInt64: Flight] = [:]
     private var count = 0
     private var looseCount = 0
+    /// Whether one of them must not be overtaken by a command on another key.
+    private(set) var isOrdered = false
 
     static func promisedBytes(_ request: CacheRequest) -> Int {
         switch request {
@@ -62,13 +64,23 @@ struct CacheFlights {
         case .write(let key, _, _): return allowsWrite(key.hash)
         case .readMany(let keys), .watch(let keys):
             return count + keys.count <= Self.maxKeys && keys.allSatisfy { self.keys[$0.hash] == nil }
-        case .writeMany(let writes):
-            return count + writes.count <= Self.maxKeys && writes.allSatisfy { keys[$0.key.hash]?.loose ?? 0 == 0 }
-        case .setAll(let writes, _):
+        case .writeMany(let writes), .setAll(let writes, _):
             return count + writes.count <= Self.maxKeys && writes.allSatisfy { keys[$0.key.hash] == nil }
         default: return false
         }
     }
+
+    /// Returns whether the request is certain to take effect after all that need their order.
+    @inline(__always) func keepsOrder(of request: CacheRequest, needsOrder: @autoclosure () -> Bool) -> Bool {
+        guard count > 0, isOrdered || needsOrder() else { return true }
+        switch request {
+        case .write(let key, _, let options): return options.lock == nil && hasOnlyWrites(of: key)
+        case .publish: return hasOnlyWrites(of: Self.messages)
+        default: return false
+        }
+    }
+
+    mutating func noteOrdered() { isOrdered = true }
 
     /// The same for a read of the key with this hash, and for a write of it without a lock.
     func allowsRead(_ hash: UInt64) -> Bool { count < Self.maxKeys && keys[hash] == nil }
@@ -82,13 +94,17 @@ struct CacheFlights {
     }
 
     var isEmpty: Bool { count == 0 }
-    var hasOnlyMessages: Bool { isEmpty || hasOnlyWrites(of: Self.messages) }
+    /// Whether something is in flight, and no plain write among it.
+    var hasOnlyReads: Bool { count > 0 && count == looseCount }
 
     mutating func releaseRoom() { if keys.isEmpty { keys = [:] } }
 
     mutating func begin(_ request: CacheRequest) { change(request, by: 1) }
 
-    mutating func end(_ request: CacheRequest) { change(request, by: -1) }
+    mutating func end(_ request: CacheRequest) {
+        change(request, by: -1)
+        if count == 0 { isOrdered = false }
+    }
 
     private mutating func change(_ request: CacheRequest, by amount: Int32) {
         switch request {
@@ -100,8 +116,7 @@ struct CacheFlights {
         // Nothing may start beside so many keys, so they need not be told apart.
         case _ where request.keyCount >= Self.maxKeys: count += Int(amount) * Self.maxKeys
         case .readMany(let keys), .watch(let keys): for key in keys { change(key, loose: amount) }
-        case .writeMany(let writes): for write in writes { change(write.key, queued: amount) }
-        case .setAll(let writes, _): for write in writes { change(write.key, loose: amount) }
+        case .writeMany(let writes), .setAll(let writes, _): for write in writes { change(write.key, loose: amount) }
         default: count += Int(amount)
         }
     }
@@ -110,6 +125,7 @@ struct CacheFlights {
         count += Int(queued + loose)
         looseCount += Int(loose)
         keys[key.hash].add(queued: queued, loose: loose)
+        if count == 0 { isOrdered = false }
     }
 }
 

@@ -28,6 +28,9 @@ final class KeyTracker: CacheTracker {
     var isRedirectBroken: Bool { tracking.isRedirectBroken }
     /// Whether `CLIENT CACHING` has spoken of the next command.
     var isCaching: Bool { tracking.caching?.slot == headNumber }
+    /// Returns whether `CLIENT CACHING` has made the command in that slot an exception.
+    func isSpecial(_ slot: UInt64) -> Bool { tracking.tracksReads(of: slot) != tracking.tracksReads(of: .max) }
+
     private var headNumber: UInt64 { connection.headNumber }
 
     // The head of the queue has moved on from the command that calls these to the next.

@@ -14,6 +14,7 @@ import SynclineTelemetry
 extension RESPConnectionHandler {
     func mayStart(_ next: Ordering, _ call: ParsedCommand) -> Bool {
         mayStart(next) && flights.allows(call.request)
+            && (pipelineOrder == .relaxed || flights.keepsOrder(of: call.request, needsOrder: needsOrder(call)))
     }
 
     /// Begins the first command that waits.
@@ -21,11 +22,19 @@ extension RESPConnectionHandler {
         let (number, id) = replies.start(order)
         if order.bytes > 0 { replies.promise(number, bytes: order.bytes) }
         flights.begin(call.request)
+        if pipelineOrder != .relaxed, needsOrder(call) { flights.noteOrdered() }
+        if batches.prefetches > 0,
+            case let hits = call.request.readKeys.count(where: { cache?.hasLine(of: $0) == true }), hits > 0
+        {
+            launch(call, as: id, slot: number, mayWait: order.mayWait)
+            if !replies.isInFlight(number) { discountPrefetched(hits: hits) }
+            return
+        }
         launch(call, as: id, slot: number, mayWait: order.mayWait)
     }
 
     /// Hands a command that counts as in flight to the services.
-    @inline(__always) func launch(_ call: ParsedCommand, as id: CommandID, slot number: UInt64, mayWait: Bool) {
+    @inline(__always) private func launch(_ call: ParsedCommand, as id: CommandID, slot number: UInt64, mayWait: Bool) {
         let request = call.request
         let shape = call.shape
         if startUnchecked(request, shape, slot: number) { return }
@@ -70,7 +79,7 @@ extension RESPConnectionHandler {
     }
 
     /// - Parameter askedAt: What `CLIENT CACHING` said of this slot decides whether the reads are tracked.
-    /// - Parameter mayLead: Whether the transactions behind this one may share its commit.
+
     @inline(__always)
     func perform(
         _ request: CacheRequest,
@@ -78,20 +87,15 @@ extension RESPConnectionHandler {
         slot: UInt64,
         askedAt: UInt64,
         keepsValues: Bool = true,
-        mayLead: Bool = true,
+
         completion: @escaping (CacheResult) -> Void
     ) {
         // EXEC has judged each of its commands, because a SELECT may stand among them.
         if lacksDatabase, id != .exec, id != .cacheStats, !id.has(.pubsub) { return completion(.failed(.noDatabase)) }
         tracker?.trackReads(request.readKeys, slot: slot, askedAt: askedAt)
         tracker?.beginOwnWrites(request, slot: slot)
-        let mayRide = id.has(.runsScript) || id == .exec
-        let host = mayRide || id.has(.pubsub) || id.has(.collection) && request.isAboutAll ? scriptHost : nil
-        let leader = mayRide ? host : nil
-        if let leader {
-            if let result = takeRiderResult(of: slot) { return completion(result) }
-            if mayLead, replies.hasWaiting { leader.riders = offerRiders(behind: request, in: slot) }
-        }
+        let isTransaction = id.has(.runsScript) || id == .exec
+        let host = isTransaction || id.has(.pubsub) || id.has(.collection) && request.isAboutAll ? scriptHost : nil
         cache?.perform(
             request,
             as: table[id].name,
@@ -100,10 +104,8 @@ extension RESPConnectionHandler {
             isUse: isUse(id),
             mayFlush: id.has(.flush)
         ) {
-            outcome in
-            leader?.riders = []
-            let result = leader == nil ? outcome : self.riders.settle(outcome)
-            if leader != nil || !id.has(.write) { self.countWork(in: result) }
+            result in
+            if isTransaction || !id.has(.write) { self.countWork(in: result) }
             if id.has(.readOnly), let lookups = self.cache?.takeLookups() { self.tally.lookups.add(lookups) }
             self.tracker?.endOwnWrites(request, result)
             self.tracker?.confirmReads(request, result, slot: slot, askedAt: askedAt)

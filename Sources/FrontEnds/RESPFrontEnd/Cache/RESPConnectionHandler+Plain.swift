@@ -74,6 +74,7 @@ extension RESPConnectionHandler {
             }
         }
         guard taken > 0 else { return takePlainFields(from: fresh) }
+        if batches.prefetches > 0 { discountPrefetched(hits: taken - sets) }
         drop(taken, bytes: position, last: .get)
         replies.skip(taken)
         count(.get, calls: taken - sets, since: input.lastActivity)
@@ -135,7 +136,7 @@ extension RESPConnectionHandler {
         return true
     }
 
-    private var takesPlainCommands: Bool {
+    var takesPlainCommands: Bool {
         isPlainRead && !tap.isMonitored && !isConfined && transaction == nil && !replyMode.silences(replies.endNumber)
     }
 
@@ -210,18 +211,20 @@ extension RESPConnectionHandler {
 
     /// Starts the run with which the input begins. Returns false, and takes nothing, if there is none.
     func takePlainRun() -> Bool {
-        guard let fresh = input.parser.freshInput else { return false }
+        guard !replies.hasWaiting, let fresh = input.parser.freshInput else { return false }
         return fresh.withUnsafeReadableBytes { bytes in
             let limits = input.parser.limits
             guard let first = RESPPlainCommand(bytes, at: 0, limits), first.value != nil || !replies.isEmpty,
                 takesPlainCommands,
-                tracker == nil, !replies.hasWaiting, !isClosing, !failover.isStranded,
-                !services.configuration.isPipelineStrict,
+                tracker == nil, !isClosing, !failover.isStranded,
+                pipelineOrder != .strict, !flights.isOrdered,
                 case let order = Ordering(.cache, of: ""), mayStart(order), let cache,
+                case let isAlone = needsOrder(first, cache),
+                !isAlone || replies.isEmpty && countReads(in: bytes, from: first.end) != nil,
                 takeWindow(bytes: min(bytes.count, max(first.end, Self.runBytes)))
             else { return false }
             let most = min(
-                PlainRun.maxCommands,
+                isAlone ? 1 : PlainRun.maxCommands,
                 services.configuration.pipelineDepth - replies.count,
                 gate.meter?.quota ?? .max
             )
@@ -231,7 +234,9 @@ extension RESPConnectionHandler {
             var last = first
             // An answer that is given at once must not begin to advance from within.
             let wasAdvancing = exchange(&isAdvancing, with: true)
-            while let command = next, run.count < most, command.key.count <= CacheLimits.keyBytes {
+            while let command = next, run.count < most, command.key.count <= CacheLimits.keyBytes,
+                run.count == 0 || !needsOrder(command, cache)
+            {
                 if command.value == nil, hits == nil, budget.hasRoom(for: RequestBudget.unit) {
                     hits = cache.hits(in: database)
                 }
@@ -254,9 +259,50 @@ extension RESPConnectionHandler {
             drop(run.count, bytes: last.end, last: last.id)
             count(.get, calls: run.count - run.writes.count, since: run.arrived)
             replies.start(run, order: order)
+            if isAlone, !flights.isEmpty { flights.noteOrdered() }
             if run.writes.first?.result != nil { advance() }
             return true
         }
+    }
+
+    /// Queues the plain SETs with which the input begins for a batch. Returns false if there is none.
+    func queuePlainSets() -> Bool {
+        guard pipelineOrder != .relaxed, takesPlainCommands, !gate.isScreening || caller.login.kind == .principal,
+            !failover.isStranded,
+            let fresh = input.parser.freshInput
+        else { return false }
+        let most = min(
+            PlainRun.maxCommands,
+            services.configuration.pipelineDepth - replies.count,
+            gate.meter?.quota ?? .max
+        )
+        var taken = 0
+        var last: (end: Int, id: CommandID) = (0, .set)
+        fresh.withUnsafeReadableBytes { bytes in
+            while taken < most, last.end < Self.runBytes,
+                let command = RESPPlainCommand(bytes, at: last.end, input.parser.limits),
+                let value = command.value, value.count < CommitWindow.freeBytes,
+                command.key.count <= CacheLimits.keyBytes,
+                let expiry = command.expiry, case let key = CacheKey(command.key, in: database),
+                cache?.isLogged(key) == true
+            {
+                let set = CacheOperation.set(value: [UInt8](value), expiry: expiry, condition: .always, wantsOld: false)
+                let call = ParsedCommand(.write(key, set, CacheWriteOptions()))
+                let size = command.end - last.end + 3 * QueuedTransaction.argumentBytes
+                let state = Slot.State.cache(call, Ordering(call.request))
+                replies.append(Slot(id: command.id, arrived: input.lastActivity, state: state, writtenBytes: size))
+                replies.weighLast(bytes: size, in: budget)
+                if tap.draws() { sample(command.key) }
+                last = (command.end, command.id)
+                taken += 1
+            }
+        }
+        if taken > 0 { drop(taken, bytes: last.end, last: last.id) }
+        return taken > 0
+    }
+
+    private func needsOrder(_ command: RESPPlainCommand, _ cache: CacheCaller) -> Bool {
+        pipelineOrder != .relaxed && cache.isLogged(CacheKey(command.key, in: database))
     }
 
     private func add(hit command: RESPPlainCommand, to run: PlainRun, _ hits: CacheCaller.Hits?) -> Bool {

@@ -9,6 +9,8 @@ import SynclineServices
 /// What a connection has read and not yet taken, with its age and its share of the node's budget.
 struct ConnectionInput {
     var parser: RESPCommandParser
+    /// Whether whole commands are left in the parser until those before them are answered.
+    var holdsReads = false
     var lastCommand: CommandID?
     private(set) var lastActivity = NIODeadline.uptimeNanoseconds(0)
     /// Whether the channel is in the middle of a read, at whose end the output is flushed anyway.

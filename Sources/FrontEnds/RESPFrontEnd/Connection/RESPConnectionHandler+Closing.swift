@@ -9,8 +9,8 @@ extension RESPConnectionHandler {
     func close(afterError line: String?) {
         guard !isClosing else { return }
         closing.begin(lingering: line != nil)
-        // What was queued but not started was never begun and stays so, unless it follows in a convoy.
-        replies.removeWaiting(from: riders.end)
+        // What was queued but not started was never begun and stays so, unless a batch has taken it.
+        replies.removeWaiting(from: batches.end)
         if let line { append(.quit, input.lastActivity, .answered(.fatal(line))) }
         cancelWaiting()
         advance()
@@ -29,7 +29,7 @@ extension RESPConnectionHandler {
         guard let context, !closing.isMuted else { return }
         let last = isWritable ? takeOutput() : ByteBuffer()
         closing.mute()
-        replies.removeWaiting(from: riders.end)
+        replies.removeWaiting(from: batches.end)
         // The caller is in the middle of the queue, which closing empties.
         context.eventLoop.assumeIsolated().execute {
             self.context?.writeAndFlush(self.wrapOutboundOut(last), promise: nil)
@@ -39,10 +39,7 @@ extension RESPConnectionHandler {
 
     /// Waits for the last answer to a client that has gone, so that the members return in their order.
     func putBackPops() {
-        guard entry == nil, flights.isEmpty else { return }
-        for (slot, result) in riders.takeResults() where !replyMode.silences(slot) {
-            pops.noteWritten(result.poppedInTransaction)
-        }
+        guard entry == nil, flights.isEmpty, !batches.isUnderWay else { return }
         for popped in pops.takeAll() { cache?.putBack(popped) }
     }
 

@@ -17,12 +17,19 @@ extension RESPConnectionHandler {
         var began: NIODeadline?
         tap.isMonitored = commandFeed.isWanted
         tap.stride = hotKeys.stride
+        input.holdsReads = false
         while hasMore, !isClosing, !isPushingBack {
             do throws(RESPError) {
                 while hasMore, !isClosing, !isPushingBack {
                     takePlainCommands()
                     guard writer.buffer.readableBytes <= Self.flushBytes || !isWritable else { break }
-                    if takePlainRun() || takeRun() { continue }
+                    if takePlainRun() || queuePlainSets() || takeRun() { continue }
+                    input.holdsReads = leavesReadsInInput()
+                    if input.holdsReads {
+                        advance()
+                        hasMore = replies.isEmpty
+                        continue
+                    }
                     guard let command = try input.parser.next() else {
                         hasMore = false
                         break
@@ -145,7 +152,12 @@ extension RESPConnectionHandler {
     func accept(_ id: CommandID, _ call: ParsedCommand) {
         let order = Ordering(call.request)
         let mayWrite = id.has([.write, .runsScript]) && !order.mayWait
-        admit(id, mayWrite: mayWrite, if: mayStart(order, call), else: .cache(call, order)) { start(call, order) }
+        admit(
+            id,
+            mayWrite: mayWrite,
+            if: !awaitsBatch(call, as: id) && mayStart(order, call),
+            else: .cache(call, order)
+        ) { start(call, order) }
     }
 
     private func acceptLocal(_ id: CommandID, _ command: RESPCommand) {

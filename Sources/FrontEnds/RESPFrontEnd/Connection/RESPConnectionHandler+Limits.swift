@@ -50,7 +50,7 @@ extension RESPConnectionHandler {
     /// Remembers since when a command has been half received. Not while input is left unread: then it is our doing.
     func notePartialFrame() {
         countPartialInput()
-        if !input.parser.isWithinCommand || isPushingBack {
+        if !input.parser.isWithinCommand || isPushingBack || input.holdsReads {
             input.stopClock()
         } else {
             // Not since the last input, which may have been left unread for long.

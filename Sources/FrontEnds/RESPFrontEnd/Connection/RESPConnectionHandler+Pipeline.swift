@@ -125,7 +125,7 @@ extension RESPConnectionHandler {
 
     /// Starts the first command that waits, and returns false if there is none or it must wait for others.
     private func startNext() -> Bool {
-        guard replies.hasWaiting, let slot = replies.firstWaiting else { return false }
+        guard replies.hasWaiting, !batches.isUnderWay, let slot = replies.firstWaiting else { return false }
         switch slot.state {
         case .answered: replies.pass()
         case .inFlight, .plain: invariantFailure("a command is in flight that was never started")
@@ -135,12 +135,14 @@ extension RESPConnectionHandler {
         case .operation(let operation, let order, let shape):
             guard mayStart(order), awaitWindow(bytes: slot.writtenBytes) else { return false }
             start(operation, order, shape)
-        case .cache(let call, let order) where riders.hasResult(of: replies.firstWaitingNumber):
-            guard mayStart(order) else { return false }
-            answerRider(call, order)
         case .cache(let call, let order):
-            guard mayStart(order, call), awaitWindow(bytes: slot.writtenBytes) else { return false }
-            if !lead(call, as: slot.id) { start(call, order) }
+            guard mayStart(order, call) else {
+                prefetchWaitingReads()
+                return false
+            }
+            if let batch = nextBatch() { return start(batch) }
+            guard awaitWindow(bytes: slot.writtenBytes) else { return false }
+            start(call, order)
         case .take(let take, let form):
             // With nothing ahead of it, its grant is written at once and cannot be left behind in the queue.
             guard !replies.hasStarted else { return false }
@@ -150,14 +152,10 @@ extension RESPConnectionHandler {
             guard !replies.hasStarted else { return false }
             let number = replies.start(nil).number
             caller.perform(request, as: table[slot.id].name) { self.answer(number, .result($0, form)) }
-        case .queued(let queued, _, _) where riders.isUnderWay(after: queued.slot): return false
-        // Its transaction was checked as a rider, and is done.
-        case .queued(let queued, _, _) where riders.hasResult(after: queued.slot): replies.pass(.status("QUEUED"))
         case .queued(let queued, let command, let request): replies.pass(check(slot.id, command, request, of: queued))
-        case .exec(let queued):
-            guard !replies.hasStarted, hasRoomForAnswers, awaitWindow(bytes: queued?.bytes ?? 0) else { return false }
-            _ = replies.start(nil)
-            exec(queued)
+        case .exec, .planned:
+            guard !replies.hasStarted, hasRoomForAnswers else { return false }
+            return startExec()
         case .local(let command):
             guard !replies.hasStarted else { return false }
             startLocal(replies.removeFirst(), command)
@@ -180,7 +178,7 @@ extension RESPConnectionHandler {
     }
 
     func mayStart(_ next: Ordering) -> Bool {
-        hasRoomForAnswers && replies.admits(next) && !(replies.hasInFlight && services.configuration.isPipelineStrict)
+        hasRoomForAnswers && replies.admits(next) && !(replies.hasInFlight && pipelineOrder == .strict)
     }
 
     /// Submits the first command that waits. It may be answered before `submit` returns.
@@ -227,7 +225,7 @@ extension RESPConnectionHandler {
 
     /// Takes the answer for slot `number`, unless the connection has gone. Only the slow log asks for `request`.
     func answer(_ number: UInt64, _ reply: SlotReply, to request: @autoclosure () -> ServiceRequest? = nil) {
-        guard context != nil, let (arrived, wasWait) = replies.endFlight(number) else {
+        guard context != nil, let wasWait = replies.endFlight(number) else {
             if case .popped(_, let popped) = reply, !replyMode.silences(number) { pops.noteWritten(popped) }
             return putBackPops()
         }
@@ -238,12 +236,17 @@ extension RESPConnectionHandler {
             if let took = finish(slot) { charge(slot.id, for: request(), took: took) }
             tracker?.tellDelayed()
         } else {
-            if reply.cacheResult?.weight ?? 0 >= RequestBudget.unit || time(since: arrived) >= slowThreshold {
-                times.suspects[number] = request()
-            }
-            replies.store(reply, for: number)
+            keep(reply, for: number, to: request())
         }
         goOnAfterAnswer()
+    }
+
+    /// Keeps a reply until its turn.
+    func keep(_ reply: SlotReply, for number: UInt64, to request: @autoclosure () -> ServiceRequest?) {
+        guard let arrived = replies.store(reply, for: number) else { return }
+        if reply.cacheResult?.weight ?? 0 >= RequestBudget.unit || time(since: arrived) >= slowThreshold {
+            times.suspects[number] = request()
+        }
     }
 
     func goOnAfterAnswer() {

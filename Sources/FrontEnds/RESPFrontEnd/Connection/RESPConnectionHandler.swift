@@ -85,7 +85,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var watched = WatchedKeys()
     /// What the present login lends to its scripts, once it has run any.
     var host: ScriptHost?
-    var riders = Riders()
+    var batches = BatchState()
     var pops = UndeliveredPops()
     /// Whether it has sent a data command of Redis, and whether one that Syncline's own clients lack.
     var hasUsedKeys = false
@@ -256,6 +256,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
             case .inFlight(.pop(let wait)): wait.abandon()
             case .inFlight(.receive(let call, _)): caller.cancel(call)
             case .answered(.popped(_, let popped)): if !isSilenced { pops.noteWritten(popped) }
+            case .planned(let execution, _) where !isSilenced:
+                pops.noteWritten(execution.outcome?.poppedInTransaction ?? [])
             // Delivered, and never sent.
             case .answered(.queue(.received(let messages), .receive(_, let queue))):
                 caller.giveBack(inParts: messages.map(\.delivery.receipt), of: queue)

@@ -61,11 +61,11 @@ struct ReplyQueue {
         if started > 0, case .plain(let run) = slots[slots.startIndex].state { run } else { nil }
     }
 
-    /// The slots that have not been started.
-    var waiting: some Sequence<(number: UInt64, id: CommandID, state: Slot.State)> {
-        (started..<slots.count).lazy.map { [slots, headNumber] in
-            (headNumber + UInt64($0), slots[offset: $0].id, slots[offset: $0].state)
-        }
+    /// - Precondition: The slot is in the queue.
+    subscript(number: UInt64) -> Slot { slots[offset: Int(number - headNumber)] }
+
+    mutating func setState(_ state: Slot.State, of number: UInt64) {
+        if let index = index(of: number) { slots.modify(index) { $0.state = state } }
     }
 
     /// The requests in flight that wait for other clients.
@@ -89,7 +89,7 @@ struct ReplyQueue {
     /// Counts the last command in the budget until it is answered. It has been read, so it cannot be refused.
     /// - Precondition: A command waits.
     mutating func weighLast(bytes: Int, in budget: RequestBudget) {
-        slots[offset: slots.count - 1].commandBytes += bytes
+        slots.modify(slots.index(before: slots.endIndex)) { $0.commandBytes += bytes }
         commandBytes += bytes
         while shares.count < commandBytes / RequestBudget.unit { shares.append(budget.overdraw(RequestBudget.unit)) }
     }
@@ -187,8 +187,9 @@ struct ReplyQueue {
 
     // MARK: Ending
 
-    /// Ends a command's flight, or returns nil if it is in none. `store` or `removeFirst` must follow.
-    mutating func endFlight(_ number: UInt64) -> (arrived: NIODeadline, wasWait: Bool)? {
+    /// Ends a command's flight. Returns whether it was a wait, or nil if it is in none.
+    /// `store` or `removeFirst` must follow.
+    mutating func endFlight(_ number: UInt64) -> Bool? {
         guard let index = index(of: number), case .inFlight(let cancellable) = slots[index].state else { return nil }
         inFlight -= 1
         if !tickets.isEmpty { tickets[number] = nil }
@@ -196,14 +197,24 @@ struct ReplyQueue {
         case .wait, .pop, .receive(_, mayWait: true): slots[index].wasWait = true
         case .receive, nil: break
         }
-        return (slots[index].arrived, slots[index].wasWait)
+        return slots[index].wasWait
     }
 
     /// Keeps a reply until its turn. That of the cache counts with what it really weighs.
-    mutating func store(_ reply: SlotReply, for number: UInt64) {
-        guard let index = index(of: number) else { return }
-        slots[index].state = .answered(reply)
-        if let result = reply.cacheResult { promise(number, bytes: result.weight) }
+    /// Returns when the command arrived, or nil if it has left the queue.
+    @discardableResult
+    mutating func store(_ reply: SlotReply, for number: UInt64) -> NIODeadline? {
+        guard let index = index(of: number) else { return nil }
+        let weight = reply.cacheResult?.weight
+        var promised = 0
+        var arrived: NIODeadline?
+        slots.modify(index) { slot in
+            slot.state = .answered(reply)
+            if let weight { promised = weight - exchange(&slot.promisedBytes, with: weight) }
+            arrived = slot.arrived
+        }
+        promisedBytes += promised
+        return arrived
     }
 
     mutating func removeFirst() -> Slot {

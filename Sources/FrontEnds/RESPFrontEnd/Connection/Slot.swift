@@ -24,6 +24,8 @@ struct Slot {
         indirect case queued(QueuedTransaction, RESPCommand, CacheRequest?)
         /// An EXEC, without a transaction if it had arguments.
         case exec(QueuedTransaction?)
+        /// An EXEC whose commands have been parsed for a batch.
+        case planned(Execution, QueuedTransaction)
         /// A command whose answer comes later, with what must be cancelled if the client goes.
         case inFlight(Cancellable?)
         /// Plain commands, which count as in flight until their last answer is written.

@@ -39,6 +39,8 @@ final class Execution {
     var parts: ArraySlice<Part> = []
     var results: ArraySlice<CacheResult> = []
     var output = LongOutput(ByteBuffer())
+    /// Its part of the result of a batch.
+    var outcome: CacheResult?
     var popped: [PoppedMembers] = []
     var reportBytes = 0
     /// Answers that come at once must not nest.
@@ -47,9 +49,16 @@ final class Execution {
     /// The loop's turns and all results of a long transaction, which take too long to free at once.
     var leftovers: (turns: LoopTurns, results: [CacheResult])?
 
-    init(number: UInt64, checks: [CacheCheck], database: CacheDatabase?) {
+    init(of queued: QueuedTransaction, number: UInt64, checks: [CacheCheck], database: CacheDatabase?) {
         (self.number, self.database) = (number, database)
         transaction = RequestTransaction(watching: checks)
+        transaction.requests.reserveCapacity(queued.commands.count)
+        parts.reserveCapacity(queued.commands.count)
+    }
+
+    /// Whether a batch can carry out all of it.
+    var suitsBatch: Bool {
+        outcome == nil && !transaction.requests.isEmpty && parts.allSatisfy(\.endsWithCommit)
     }
 
     deinit {

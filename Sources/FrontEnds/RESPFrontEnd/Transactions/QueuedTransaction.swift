@@ -9,15 +9,21 @@ import SynclineServices
 
 /// What a connection has received since MULTI.
 final class QueuedTransaction {
+    struct Command {
+        let id: CommandID
+        let words: RESPCommand
+    }
+
     static let maxCommands = TransactionLimits.operations
     /// The names of commands and keys count here too.
     static let maxBytes = 2 * TransactionLimits.bytes
     /// An argument is taken to cost this many bytes beyond its own.
     static let argumentBytes = 32
+    private static let batchedCommands = 256
 
     /// MULTI has the slot of this number. What `CLIENT CACHING` said before it holds for the whole transaction.
     let slot: UInt64
-    private(set) var commands: [(id: CommandID, command: RESPCommand)?] = []
+    private(set) var commands: [Command?] = []
     /// A command was refused, so EXEC carries out none.
     private(set) var isAborted = false
     private(set) var names = CommandNames()
@@ -28,7 +34,15 @@ final class QueuedTransaction {
     /// The database that the last queued SELECT names.
     var selected: CacheDatabase?
 
-    init(slot: UInt64) { self.slot = slot }
+    init(slot: UInt64) {
+        self.slot = slot
+        commands.reserveCapacity(4)
+    }
+
+    /// Whether it is short, and has no command that changes the connection or must wait for its turn.
+    var suitsBatch: Bool {
+        !isAborted && commands.count <= Self.batchedCommands && commands.allSatisfy { $0?.id.has(.data) == true }
+    }
 
     func abort() { (isAborted, commands, reservation) = (true, [], Reservation()) }
 
@@ -36,7 +50,7 @@ final class QueuedTransaction {
     func takeFirst() -> (id: CommandID, command: RESPCommand)? {
         guard taken < commands.count else { return nil }
         taken += 1
-        return commands[taken - 1].take()
+        return commands[taken - 1].take().map { ($0.id, $0.words) }
     }
 
     func append(_ id: CommandID, _ command: RESPCommand, from budget: RequestBudget) throws(Problem) {
@@ -49,7 +63,7 @@ final class QueuedTransaction {
         names.add(id)
         // The command is copied, because it would keep all the input alive that it arrived with.
         let buffer = ByteBuffer(bytes: command.buffer.readableBytesView)
-        commands.append((id, RESPCommand(buffer: buffer, slots: command.slots)))
+        commands.append(Command(id: id, words: RESPCommand(buffer: buffer, slots: command.slots)))
     }
 }
 

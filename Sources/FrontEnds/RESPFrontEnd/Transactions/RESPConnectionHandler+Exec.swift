@@ -3,13 +3,38 @@ import NIOCore
 import SynclineCacheCore
 import SynclineCatalogue
 import SynclineLoopSupport
+import SynclinePrimitives
 import SynclineRESP
 import SynclineRedisCommands
 import SynclineServices
 
 extension RESPConnectionHandler {
-    /// Begins the EXEC at the head of the queue, whose state is already "in flight". Nil stands for one with arguments.
-    func exec(_ queued: QueuedTransaction?) {
+    /// Begins the EXEC at the head of the queue, alone or with a batch. Returns false if it has to wait.
+    func startExec() -> Bool {
+        if case .planned(let execution, let queued) = replies[headNumber].state, let outcome = execution.outcome {
+            _ = replies.start(nil)
+            times.names = queued.names
+            end(execution, with: outcome)
+            return true
+        }
+        if let batch = nextBatch() { return start(batch) }
+        switch replies[headNumber].state {
+        case .planned(let execution, let queued):
+            guard awaitWindow(bytes: queued.bytes) else { return false }
+            _ = replies.start(nil)
+            times.names = queued.names
+            plan(execution, queued)
+        case .exec(let queued):
+            guard awaitWindow(bytes: queued?.bytes ?? 0) else { return false }
+            _ = replies.start(nil)
+            exec(queued)
+        default: invariantFailure("another command was taken for an EXEC")
+        }
+        return true
+    }
+
+    /// - Parameter queued: It is nil for an EXEC with arguments.
+    private func exec(_ queued: QueuedTransaction?) {
         let (number, watched) = (headNumber, watched)
         self.watched = WatchedKeys()
         guard let queued else {
@@ -21,7 +46,10 @@ extension RESPConnectionHandler {
         }
         guard !watched.isBroken else { return answer(number, .written(nilArray)) }
         times.names = queued.names
-        plan(Execution(number: number, checks: watched.checks, database: lacksDatabase ? nil : database), queued)
+        plan(
+            Execution(of: queued, number: number, checks: watched.checks, database: lacksDatabase ? nil : database),
+            queued
+        )
     }
 
     private func plan(_ execution: Execution, _ queued: QueuedTransaction) {
@@ -34,31 +62,31 @@ extension RESPConnectionHandler {
             execution.leftovers = (budget.turns(on: context.eventLoop), [])
             return takeTurn { if self.entry != nil { self.plan(execution, queued) } }
         }
-        let (number, transaction) = (execution.number, execution.transaction)
+        let transaction = execution.transaction
         guard !transaction.requests.isEmpty || !transaction.checks.isEmpty else { return gather(execution, []) }
-        let request = CacheRequest.transaction(transaction)
-        let mayLead = execution.parts.allSatisfy { $0.endsWithCommit }
-        perform(request, as: .exec, slot: number, askedAt: queued.slot, mayLead: mayLead) { result in
-            switch withExtendedLifetime(queued, { result }) {
-            case .transacted(let done):
-                execution.popped = result.poppedInTransaction
-                self.gather(execution, done.results, to: request)
-            case .checkFailed: self.answer(number, .written(self.nilArray), to: .cache(request))
-            default: self.answer(number, .cache(result, .plain), to: .cache(request))
-            }
+        perform(.transaction(transaction), as: .exec, slot: execution.number, askedAt: queued.slot) { result in
+            self.end(execution, with: withExtendedLifetime(queued) { result })
         }
     }
 
-    /// Returns the transaction that a later EXEC will make, if it is short and that is all that the EXEC does.
-    func preview(_ queued: QueuedTransaction) -> RequestTransaction? {
-        guard !queued.isAborted, queued.commands.count <= ConvoyLimits.memberRequests, watched.checks.isEmpty,
-            !watched.isBroken
-        else { return nil }
-        var transaction = RequestTransaction(watching: [])
-        for case let (id, command)? in queued.commands {
-            guard id != .script, part(id, command, in: database, &transaction).endsWithCommit else { return nil }
+    /// Parses the commands of a short transaction without checks, ahead of its turn.
+    func planAtOnce(_ queued: QueuedTransaction, in slot: UInt64) -> Execution {
+        let execution = Execution(of: queued, number: slot, checks: [], database: database)
+        while let (id, command) = queued.takeFirst() {
+            execution.parts.append(part(id, command, in: database, &execution.transaction))
         }
-        return transaction.requests.isEmpty ? nil : transaction
+        return execution
+    }
+
+    private func end(_ execution: Execution, with result: CacheResult) {
+        let (number, request) = (execution.number, CacheRequest.transaction(execution.transaction))
+        switch result {
+        case .transacted(let done):
+            execution.popped = result.poppedInTransaction
+            gather(execution, done.results, to: request)
+        case .checkFailed: answer(number, .written(nilArray), to: .cache(request))
+        default: answer(number, .cache(result, .plain), to: .cache(request))
+        }
     }
 
     var nilArray: LongOutput {
@@ -78,15 +106,17 @@ extension RESPConnectionHandler {
         if id == .script, command.count == 3, command.text(1).uppercased() == "LOAD" { _ = try? load(command) }
         guard id.has(.data) else { return .local(id, command) }
         guard let database else { return .mistake(Problem.noDatabase.line) }
-        do {
-            let call = try command.withArguments { arguments throws(RedisError) in
-                try table[id].parse(arguments, in: database, context: services)
+        // `withArguments` is not used, because its generic result and error cost more than the parsing.
+        return command.buffer.withUnsafeReadableBytes { bytes in
+            do throws(RedisError) {
+                let arguments = RESPArguments(bytes: bytes, slots: command.slots)
+                let call = try table[id].parse(arguments, in: database, context: services)
+                guard !call.request.isAboutCluster else { return .aboutAll(id, call) }
+                transaction.append(call, as: id)
+                return .committed(call.shape)
+            } catch {
+                return .mistake(error.line)
             }
-            guard !call.request.isAboutCluster else { return .aboutAll(id, call) }
-            transaction.append(call, as: id)
-            return .committed(call.shape)
-        } catch {
-            return .mistake(error.line)
         }
     }
 

@@ -18,7 +18,7 @@ extension RESPConnectionHandler {
         case (_, let queued?) where id.has(.cache): try enqueue(id, command, arguments, queued)
         case (.multi, nil):
             transaction = QueuedTransaction(slot: replies.endNumber)
-            append(id, input.lastActivity, .answered(.status("OK")))
+            confirm(id, with: "OK")
         case (.multi, _?): refuse(id, "ERR MULTI calls can not be nested")
         case (.exec, nil), (.discard, nil): refuse(id, "ERR \(table[id].name) without MULTI")
         case (.exec, let queued?):
@@ -55,7 +55,21 @@ extension RESPConnectionHandler {
         guard request?.hasWriteOptions != true else { throw CommandOrigin.multi.refusal(isRedisRule: true) }
         try queued.append(id, command, from: budget)
         if id == .select, let selected = try? command.selectedDatabase() { queued.selected = selected }
-        append(id, input.lastActivity, isChecked ? .queued(queued, command, request) : .answered(.status("QUEUED")))
+        if isChecked {
+            append(id, input.lastActivity, .queued(queued, command, request))
+        } else {
+            confirm(id, with: "QUEUED")
+        }
+    }
+
+    /// A reply with nothing ahead of it needs no slot.
+    private func confirm(_ id: CommandID, with word: StaticString) {
+        guard replies.isEmpty, !replyMode.silences(replies.endNumber) else {
+            return append(id, input.lastActivity, .answered(.status(word.description)))
+        }
+        writer.simple(word)
+        replies.skip(1)
+        count(id, calls: 1, since: input.lastActivity)
     }
 
     /// A queued command is checked in its turn, because an AUTH before the MULTI may not have been carried out earlier.

@@ -13,6 +13,12 @@ package struct ParsedCommand {
         self.shape = shape
     }
 
+    /// Whether it can be a part of its pipeline's transaction. Syncline's own commands answer with versions, of which
+    /// the commands of one transaction get none.
+    package var suitsPipeline: Bool { !isOwn && request.suitsPipeline }
+
+    package var isOwn: Bool { if case .catalogued = shape { true } else { false } }
+
     static func read(_ key: CacheKey, as shape: ReplyShape) -> Self { Self(.read(key), as: shape) }
 
     static func write(_ key: CacheKey, _ operation: CacheOperation, as shape: ReplyShape = .plain) -> Self {
@@ -27,14 +33,12 @@ extension RequestTransaction {
         readsOnlyValues = true
     }
 
-    /// Returns nil if the command has to go its own way. Syncline's own commands answer with versions, of which the
-    /// members of a convoy get none.
-    package init?(pipelining command: ParsedCommand, as id: CommandID) {
-        if case .catalogued = command.shape { return nil }
-        guard command.request.mayRide else { return nil }
-        self.init(watching: [])
-        isPipelined = true
-        append(command, as: id)
+    /// Adds the requests of an EXEC without checks to those of its pipeline.
+    package mutating func append(_ other: RequestTransaction) {
+        for place in other.looks { looks.insert(requests.count + place) }
+        for (place, part) in other.parts { parts[requests.count + place] = part }
+        readsOnlyValues = readsOnlyValues && other.readsOnlyValues
+        requests += other.requests
     }
 
     package mutating func append(_ command: ParsedCommand, as id: CommandID) {

@@ -69,7 +69,7 @@ package struct CacheEncoder: Sendable {
         case .count(let count): writer.integer(Int(clamping: count))
         case .figures(let figures): writer.integer(Int(clamping: figures.count))
         case .removedAll: writer.simple("OK")
-        case .line, .statistics, .flushed, .evicted, .resealed, .transacted, .convoyed, .checkFailed, .scripted:
+        case .line, .statistics, .flushed, .evicted, .resealed, .transacted, .checkFailed, .scripted:
             return Problem.unanswered.line
         case .failed(let problem): return problem.line
         }

@@ -106,6 +106,8 @@ struct Node: Sendable {
         let clocks = try await threads.clocks()
         http = Self.makeHTTP(settings, descriptors, services, administrator, authenticator, clocks: clocks)
         resp = Self.makeRESP(settings, descriptors, threads.clients, services, administrator, authenticator)
+        // A batch of another node would meet sealed values, which only the port in front of the cache can open.
+        if context.cipher == nil { context.makeBatchRunner = resp.makeBatchRunner }
         sqs = Self.makeSQS(settings, beside: http, services: services, authenticator: authenticator)
         channels = services.channels
         logger = context.log
@@ -127,7 +129,7 @@ struct Node: Sendable {
         configuration.replicaPort = settings.replicaPort
         configuration.replicaAddress = settings.advertiseReplica
         configuration.isSentinelOpen = settings.isSentinelOpen
-        configuration.isPipelineStrict = settings.isPipelineStrict
+        configuration.pipelineOrder = PipelineOrder(rawValue: settings.pipelineOrder) ?? .redis
         configuration.store = (settings.cacheStoreBytes, settings.cacheStorePolicies.standard)
         configuration.maximumClients = descriptors.clients
         configuration.memory = context.memoryGuard.account

@@ -74,6 +74,9 @@ private struct Order {
         for key in keys.indices where keys[key].isOrdered {
             for (earlier, later) in zip(makers[key], makers[key].dropFirst()) { graph.add(earlier, before: later) }
         }
+        for (number, call) in history.calls.enumerated() {
+            if let earlier = call.predecessor { graph.add(earlier, before: number) }
+        }
         addRealTime()
         guard let cycle = graph.cycle() else { return nil }
         let calls = cycle.filter { $0 < history.calls.count }.prefix(12).map(history.describe)

@@ -42,6 +42,8 @@ package struct SerialOrder {
         /// A call without a definite answer never ends, because it may take effect at any time.
         var ended = Int.max
         var outcome = Outcome.unknown
+        /// The call before it in its connection's pipeline.
+        var predecessor: Int?
     }
 
     /// One state that a key has had.
@@ -125,6 +127,9 @@ package struct SerialOrder {
         calls[call].outcome = outcome
         if case .done = outcome { calls[call].ended = clock }
     }
+
+    /// A connection's calls take effect in their order, whatever their keys, although they are under way together.
+    package mutating func follows(_ call: Int, after earlier: Int) { calls[call].predecessor = earlier }
 
     // MARK: The log
 

@@ -22,6 +22,8 @@ final class Witness {
         var isDuplicate: Bool
         /// The entries that an eviction has removed from the store.
         var evicted: [CacheEntry]
+        /// The cache as it was before an entry with write sets.
+        var cacheBefore: CacheState?
 
         /// Nil for a command of another service.
         var lock: LockCommand? {
@@ -84,9 +86,11 @@ final class Witness {
         effects.removeAll()
         var envelope: CommandEnvelope?
         var held: [CacheEntry] = []
+        var cacheBefore: CacheState?
         do throws(DecodingError) {
             if entry.kind == .command { envelope = try CommandEnvelope(decoding: entry.payload) }
             if case .cache(.evict) = envelope?.command { state.cache.store.forEach { held.append($0) } }
+            if case .cache(.effects) = envelope?.command { cacheBefore = state.cache }
             _ = try state.apply(entry, into: &effects)
         } catch {
             violations.report(.stateMachineSafety, "entry \(entry.index) of shard \(shard) cannot be decoded: \(error)")
@@ -114,7 +118,8 @@ final class Witness {
             effects: locks,
             queueEffects: effects.queues,
             isDuplicate: isDuplicate,
-            evicted: held.filter { !state.cache.holds($0.key) }
+            evicted: held.filter { !state.cache.holds($0.key) },
+            cacheBefore: cacheBefore
         )
     }
 

@@ -105,6 +105,9 @@ final class SimProcess: @unchecked Sendable {
         let engine = try Engine(configuration, environment: environment)
         self.engine = engine
         if world.swarm.modelClients > 0 { relayServices(of: engine.context) }
+        engine.context.makeBatchRunner = { [unowned self] loop in
+            GuestBatches(on: loop, Self.authenticator) { [unowned self] in guestHost(for: $0, on: loop) }.runner
+        }
         for loop in engine.context.loops { loop.start() }
     }
 

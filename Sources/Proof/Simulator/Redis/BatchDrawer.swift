@@ -30,7 +30,7 @@ struct BatchDrawer {
         guard chance(in: 2) else {
             return (0..<count).compactMap { _ in
                 count > 1 && chance(in: 2)
-                    ? rider(in: scope, context: context)
+                    ? pipelined(in: scope, context: context)
                     : transaction(in: scope, context: context, mayWatch: count == 1)
             }
         }
@@ -83,10 +83,13 @@ struct BatchDrawer {
         }
     }
 
-    private mutating func rider(in scope: CommandDrawer.Scope, context: FixedContext) -> RedisBatch? {
-        guard let step = step(in: scope, from: .connection, context: context, where: { $0.mayRide }) else { return nil }
+    private mutating func pipelined(in scope: CommandDrawer.Scope, context: FixedContext) -> RedisBatch? {
+        guard let step = step(in: scope, from: .connection, context: context, where: { $0.suitsPipeline && !$0.isPop })
+        else {
+            return nil
+        }
         var batch = RedisBatch([step], from: .connection)
-        batch.isPipelined = RequestTransaction(pipelining: step.command, as: step.id) != nil
+        batch.isPipelined = step.command.suitsPipeline
         return batch.isPipelined ? batch : nil
     }
 

@@ -34,7 +34,7 @@ struct RedisBatch: CustomStringConvertible {
     private(set) var frame: Step?
     /// Whether the script ends with an error, which undoes it.
     private(set) var fails = false
-    /// Whether a single command is offered to a convoy.
+    /// Whether a single command goes into the transaction of its pipeline.
     var isPipelined = false
 
     init(_ steps: [Step], from origin: CommandOrigin, watching watch: Step? = nil) {
@@ -57,8 +57,7 @@ struct RedisBatch: CustomStringConvertible {
     }
 
     var transaction: RequestTransaction {
-        if isPipelined, let rider = RequestTransaction(pipelining: steps[0].command, as: steps[0].id) { return rider }
-        guard origin == .multi else { return RequestTransaction(requests: [request]) }
+        guard origin == .multi || isPipelined else { return RequestTransaction(requests: [request]) }
         var transaction = RequestTransaction(watching: [])
         for step in steps { transaction.append(step.command, as: step.id) }
         return transaction
@@ -69,7 +68,7 @@ struct RedisBatch: CustomStringConvertible {
     var isFlush: Bool { steps[0].id.has(.noMulti) }
 
     /// Whether it takes effect as a whole or not at all.
-    var isAtomic: Bool { if case .writeMany = request { false } else { !isFlush } }
+    var isAtomic: Bool { !isFlush }
 
     /// Returns a reply for each step, or only one if the batch as a whole has failed.
     func replies(in result: CacheResult, by encoder: CacheEncoder) -> [ScriptReply] {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import NIOCore
 import SynclineCacheCore
 import SynclineEngine
+import SynclineLoopSupport
 import SynclinePrimitives
 import SynclineRedisCommands
 import SynclineServices
@@ -33,6 +35,7 @@ final class RedisCall {
         watch(until: began + timeout * 3 + .milliseconds(2_000))
         process.accept(client: client, timeout: timeout) { [self] connection in
             guard let host = process.scriptHost(for: connection, context: context) else { return }
+            for batch in batches { process.world.sentScripts.note(batch.request, of: host) }
             guard batches[0].origin == .connection, !batches[0].isPipelined else {
                 return transact(by: connection.caller.cache, host: host)
             }
@@ -70,14 +73,7 @@ final class RedisCall {
             return end(with: .scripted(reply))
         }
         guard case let keys = batches[0].watchedKeys, !keys.isEmpty else {
-            host.riders = batches.dropFirst().map(\.transaction)
-            return cache.perform(batches[0].request, as: "EXEC", scripts: host) { [self] outcome in
-                guard outcome == .convoyed([]) else { return end(with: outcome) }
-                host.riders = []
-                batches = [RedisBatch(batches[0].steps, from: .connection)]
-                results = [nil]
-                perform(0, by: cache, host: host)
-            }
+            return sendTogether(by: cache, host: host)
         }
         cache.perform(.watch(keys), as: "WATCH") { [self] result in
             guard case .reads(let reads) = result else { return end(with: result) }
@@ -87,12 +83,42 @@ final class RedisCall {
         }
     }
 
+    /// A connection makes one transaction of its pipeline.
+    private func sendTogether(by cache: CacheCaller, host: ScriptHost) {
+        guard batches.count > 1 else {
+            return cache.perform(batches[0].request, as: "EXEC", scripts: host, completion: end)
+        }
+        let pipeline = RequestTransaction(pipeline: batches.map(\.transaction))
+        cache.perform(.transaction(pipeline), as: "EXEC", scripts: host) { [self] in end(with: pipeline.shares(of: $0))
+        }
+    }
+
+    private func end(with outcome: CacheResult) { end(with: [outcome]) }
+
     /// The batches that have not shared the first one's commit are not sent at all.
-    private func end(with outcome: CacheResult) {
+    private func end(with outcomes: [CacheResult]) {
         guard process.isAlive else { return }
-        results = if case .convoyed(let all) = outcome { all } else { [outcome] }
+        results = outcomes
         batches.removeLast(batches.count - results.count)
         completion.take()?()
+    }
+}
+
+extension RequestTransaction {
+    init(pipeline commands: [RequestTransaction]) {
+        self.init(watching: [])
+        for command in commands {
+            append(command)
+            commandEnds.append(requests.count)
+        }
+    }
+
+    /// Returns the result of each command of the pipeline that was carried out, or the failure of all.
+    func shares(of result: CacheResult) -> [CacheResult] {
+        guard case .transacted(let done) = result else { return commandEnds.map { _ in result } }
+        return zip([0] + commandEnds, commandEnds).filter { $1 <= done.results.count }.map {
+            .transacted(done.part($0..<$1))
+        }
     }
 }
 
@@ -103,4 +129,29 @@ extension SimProcess {
         world.options.plant(in: shared)
         return ScriptHost(scripts, loop: shared, accessContext: connection.caller.accessContext, context: context)
     }
+
+    func guestHost(for accessContext: AccessContext, on loop: any EventLoop) -> ScriptHost {
+        let shared = scripts.loop(loop, engine?.context.budget ?? RequestBudget())
+        return ScriptHost(scripts, loop: shared, accessContext: accessContext) { [self] program, call, host in
+            guard let start = world.sentScripts.start(of: call) else { invariantFailure("nobody has sent this script") }
+            return start(program, call, host)
+        }
+    }
+}
+
+/// The scripts that clients have sent, so that a leader runs each as its own node would.
+struct SentScripts {
+    private var starts = LookupTable<[[UInt8]], ScriptHost.Start>()
+
+    /// Clients do not send the same words to the same database at the same time.
+    private static func name(of call: ScriptCall) -> [[UInt8]] {
+        [[UInt8(call.database.number)]] + call.keys + call.arguments
+    }
+
+    mutating func note(_ request: CacheRequest, of host: ScriptHost) {
+        if case .script(let call) = request { starts[Self.name(of: call)] = host.start }
+        if case .transaction(let transaction) = request { for part in transaction.requests { note(part, of: host) } }
+    }
+
+    func start(of call: ScriptCall) -> ScriptHost.Start? { starts[Self.name(of: call)] }
 }

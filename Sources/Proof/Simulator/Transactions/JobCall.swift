@@ -20,7 +20,9 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     private let keys: [CacheKey]
     /// Whether the script is too long for a convoy.
     private let isLong: Bool
-    /// What the script's last run has read.
+    /// The call of which this is one run. Several nodes may run it, and the last need not be the one that counts.
+    private let original: JobCall?
+    /// What this run has read.
     private var seen: [[Int]?] = []
     /// What is left of a run on lists, which may have to wait before each request.
     private var left: ArraySlice<(step: Int, request: CacheRequest)>?
@@ -28,9 +30,19 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     init(_ job: ClientJob, _ transactions: SimTransactions) {
         self.job = job
         self.transactions = transactions
+        original = nil
         isLong = transactions.swarm.hasJobQueues && transactions.random.chance(1, in: 16)
         keys = job.steps.map { transactions.keys[$0.key].key }
         number = transactions.order.begin(job.steps)
+    }
+
+    private init(runOf call: JobCall) {
+        original = call
+        number = call.number
+        job = call.job
+        transactions = call.transactions
+        keys = call.keys
+        isLong = call.isLong
     }
 
     func makeRequest() -> CacheRequest {
@@ -61,7 +73,7 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     }
 
     /// Returns the calls that wait behind this one on its connection.
-    func drawRiders() -> [(call: JobCall, transaction: RequestTransaction)] {
+    func drawFollowers() -> [(call: JobCall, transaction: RequestTransaction)] {
         guard transactions.swarm.hasJobQueues, job.kind == .script || job.kind == .transaction else { return [] }
         return (0..<transactions.draw([0, 0, 1, 3])).map { _ in
             let kind = transactions.draw([job.kind, job.kind, job.kind, .script, .transaction])
@@ -72,9 +84,7 @@ final class JobCall: ScriptRun, @unchecked Sendable {
                 steps: transactions.drawSteps(for: kind)
             )
             let call = JobCall(next, transactions)
-            let request = call.makeRequest()
-            if case .transaction(let transaction) = request { return (call, transaction) }
-            return (call, RequestTransaction(requests: [request]))
+            return (call, call.makeRequest().asTransaction)
         }
     }
 
@@ -87,8 +97,8 @@ final class JobCall: ScriptRun, @unchecked Sendable {
         case .read, .collected: return .done(seen: [result.seen])
         case .reads(let reads): return .done(seen: reads.map { SerialOrder.list($0.value) })
         case .written: return .done(seen: [])
-        case .scripted: return .done(seen: seen)
-        case .transacted where job.kind == .script: return .done(seen: seen)
+        case .scripted(.array(let lists)): return .done(seen: lists.map(\.numbers))
+        case .transacted(let done) where job.kind == .script: return outcome(of: done.results[0])
         case .transacted(let done):
             let places = job.steps.map { done.requests.firstIndex(of: transactions.reading($0.key)) }
             return .done(seen: places.map { $0.flatMap { done.results[$0].seen } })
@@ -106,26 +116,22 @@ final class JobCall: ScriptRun, @unchecked Sendable {
         let missing = overlay.missing(for: .readMany(keys))
         guard missing.isEmpty else { return .needs(missing) }
         if transactions.swarm.hasCollections { return advanceOnLists(&overlay) }
-        runs += 1
         seen = []
         for (step, key) in zip(job.steps, keys) {
             guard case .read(let old) = overlay.perform(.read(key)) else { invariantFailure("a known key can be read") }
             seen.append(SerialOrder.list(old.value))
             if transactions.swarm.hasConvoys, old.value?.count ?? 0 > transactions.keys[step.key].logged?.count ?? 0 {
-                hasFollowedOthers = true
+                original?.hasFollowedOthers = true
             }
             for request in requests(for: step, having: LineData(value: old.value, version: old.version)) {
                 _ = overlay.perform(request)
             }
         }
-        return .ended(.null)
+        return end()
     }
 
     /// Begins a run.
-    func started() -> JobCall {
-        left = nil
-        return self
-    }
+    func started() -> JobCall { JobCall(runOf: self) }
 
     /// Reads each key again after its change, and has seen nothing valid unless that shows the change.
     private func advanceOnLists(_ overlay: inout TransactionOverlay) -> ScriptProgress {
@@ -151,8 +157,12 @@ final class JobCall: ScriptRun, @unchecked Sendable {
                 seen[place] = list
             }
         }
-        runs += 1
-        return .ended(.null)
+        return end()
+    }
+
+    private func end() -> ScriptProgress {
+        original?.runs += 1
+        return .ended(.array(seen.map { $0.map { .array($0.map { .integer(Int64($0)) }) } ?? .null }))
     }
 
     func takeUsedSteps() -> Int { isLong ? ConvoyLimits.memberSteps + 1 : ScriptProgress.stepsPerCall }
@@ -161,5 +171,18 @@ final class JobCall: ScriptRun, @unchecked Sendable {
 
     func abort(_ message: String, on overlay: inout TransactionOverlay) -> ScriptReply {
         invariantFailure("nobody kills this script")
+    }
+}
+
+extension CacheRequest {
+    var asTransaction: RequestTransaction {
+        if case .transaction(let transaction) = self { transaction } else { RequestTransaction(requests: [self]) }
+    }
+}
+
+extension ScriptReply {
+    fileprivate var numbers: [Int]? {
+        guard case .array(let elements) = self else { return nil }
+        return elements.map { if case .integer(let number) = $0 { Int(number) } else { -1 } }
     }
 }

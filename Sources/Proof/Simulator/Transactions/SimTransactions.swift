@@ -58,7 +58,7 @@ final class SimTransactions {
             let database = CacheDatabase.all[swarm.hasDatabases ? number % 2 : 0]
             let key = CacheKey(Array("\(prefix)\(number)".utf8), in: database)
             let shard = Int(CacheKey.shard(hash: key.hash, count: shards).rawValue)
-            guard shard == keys.count % shards else { continue }
+            guard shard == (swarm.sharesShard ? 1 : keys.count) % shards else { continue }
             let isMortal = random.chance(swarm.mortal, in: 100) || prefix == "x"
             let isVolatile = random.chance(swarm.volatile, in: 100)
             order.addKey(key.description, isMortal: isMortal)

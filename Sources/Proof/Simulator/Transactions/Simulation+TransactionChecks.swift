@@ -27,6 +27,7 @@ extension Simulation {
                 if transactions.keys[key].durability == .volatile { transactions.order.giveUpOrder(of: key) }
             }
         case .commit where outcome.isDuplicate: probes.hit(.commitRepeated)
+        case .effects(let sets): observe(sets, in: outcome, keys, transactions)
         case .commit(.decide): probes.hit(.commitDecided)
         case .commit(.abandon): probes.hit(.commitAbandoned)
         default: break
@@ -38,6 +39,23 @@ extension Simulation {
             let isKnown = exchange(&transactions.keys[key].loggedVersion, with: current.version) == current.version
             if isKnown, current.collection != nil { continue }
             observe(current.joined, under: key, transactions)
+        }
+    }
+
+    /// Each write set of an entry is a step of its own in the history of its keys.
+    private func observe(
+        _ sets: [WriteSet],
+        in outcome: Witness.Outcome,
+        _ keys: [Int],
+        _ transactions: SimTransactions
+    ) {
+        if sets.count > 1 { probes.hit(.batchesShared) }
+        guard var state = outcome.cacheBefore else { return }
+        var effects = CacheEffects()
+        for set in sets {
+            if case .ran = set.response { probes.hit(.batchRan) } else { probes.hit(.writeJoined) }
+            state.apply(set, &effects)
+            for key in keys { observe(state.current(transactions.keys[key].key)?.joined, under: key, transactions) }
         }
     }
 
@@ -73,6 +91,9 @@ extension Simulation {
             }
             for host in node.hosted where host.replica.leadership.home.hasGroups {
                 missing.append("node \(node.index) holds keys of shard \(host.shard)")
+            }
+            for host in node.hosted where host.replica.leadership.home.hasBatches {
+                missing.append("node \(node.index) has batches of shard \(host.shard)")
             }
         }
         return missing

@@ -45,27 +45,29 @@ extension Simulation {
         let call = JobCall(job, transactions)
         let shared = process.scripts.loop(connection.port.loop, budget)
         options.plant(in: shared)
-        let riders = call.drawRiders()
-        let calls = [call] + riders.map(\.call)
+        let followers = call.drawFollowers()
+        let calls = [call] + followers.map(\.call)
         let host = ScriptHost(process.scripts, loop: shared, accessContext: connection.caller.accessContext) {
             [options] _, script, host in
             // The script may have moved to another loop.
             options.plant(in: host.loop)
             return (calls.first { [$0.number] == SerialOrder.list(script.arguments[0]) } ?? call).started()
         }
-        host.riders = riders.map(\.transaction)
+        let own = call.makeRequest()
+        let pipeline = RequestTransaction(pipeline: [own.asTransaction] + followers.map(\.transaction))
+        let request = followers.isEmpty ? own : .transaction(pipeline)
+        sentScripts.note(request, of: host)
         // A convoy's members share one write, in which the log shows each of them only if all append.
         host.needsVersions = !transactions.swarm.hasConvoys
         let answered = process.whileAlive { [unowned self] (result: CacheResult) in
             note(job.node.index, "call \(call.number) of \(job.kind) \(job.steps): \(result)")
             trace.note(15, UInt64(call.number), now.nanoseconds)
-            let results = if case .convoyed(let all) = result { all } else { [result] }
+            let results = followers.isEmpty ? [result] : pipeline.shares(of: result)
             note(results, of: calls, transactions)
             if call.runs > 1 { probes.hit(.commitConflict) }
             if call.hasFollowedOthers { probes.hit(.convoyShared) }
             end(job, transactions, results[0])
         }
-        let request = call.makeRequest()
         if case .script(let script) = request, let (reply, _, _) = connection.caller.cache.runOnLines(script, by: host)
         {
             probes.hit(.scriptOnLines)
@@ -74,17 +76,13 @@ extension Simulation {
         connection.caller.cache.perform(request, as: "EXEC", scripts: host, completion: answered)
     }
 
-    /// Riders without a result must have done nothing, and the others must not be seen by those before them.
+    /// The calls of a pipeline that have no result must have done nothing, and the others take effect in their order.
     private func note(_ results: [CacheResult], of calls: [JobCall], _ transactions: SimTransactions) {
-        if results.count > 1 { probes.hit(.convoyRidden) }
+        if results.count > 1 { probes.hit(.pipelineShared) }
         for (place, call) in calls.enumerated() {
             let outcome = place < results.count ? call.outcome(of: results[place]) : .notDone
             transactions.order.end(call.number, outcome)
-            guard case .done(let seen) = outcome else { continue }
-            for later in calls[(place + 1)...] {
-                let isOvertaken = seen.contains { $0?.contains(later.number) == true }
-                violations.expect(!isOvertaken, .commitOrder, "call \(later.number) has overtaken call \(call.number)")
-            }
+            if place > 0 { transactions.order.follows(call.number, after: calls[place - 1].number) }
         }
     }
 

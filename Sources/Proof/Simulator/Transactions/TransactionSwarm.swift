@@ -23,7 +23,9 @@ struct TransactionSwarm: Sendable {
     var evicts = false
     /// Scripts run in convoys. No key may be mortal or volatile then.
     var hasConvoys = false
-    /// Scripts declare few of their keys, and transactions have riders.
+    /// Whether all keys are in one shard, whose leader can then run every transaction.
+    var sharesShard = false
+    /// Scripts declare few of their keys, and transactions come in pipelines.
     var hasJobQueues = false
     /// Whether most keys hold lists instead of strings.
     var hasCollections = false
@@ -133,6 +135,22 @@ extension Scenario {
             transactions.weights = [5, 5, random.chance(1, in: 2) ? 10 : 200, 60, 5, 1, 0]
             swarm.ioThreads = Int(random.below(3))
             swarm.chaos = .milliseconds(3_000)
+        },
+        transactions("batches", "transactions, scripts and pipelines run at the leader of their keys") {
+            swarm,
+            transactions,
+            random in
+            if random.chance(1, in: 3) { transactions.useCollections(&random) }
+            transactions.sharesShard = true
+            transactions.hasJobQueues = random.chance(1, in: 2)
+            transactions.hasConvoys = transactions.hasJobQueues
+            if transactions.hasConvoys { (transactions.mortal, transactions.volatile) = (0, 0) }
+            transactions.clients = 8
+            transactions.thinkMax = .milliseconds(10 << random.below(3))
+            swarm.ioThreads = Int(random.below(2))
+            swarm.faults += [.isolateLeader, .duplication]
+            if random.chance(1, in: 2) { transactions.lag = .milliseconds(20 << random.below(3)) }
+            swarm.chaos = .milliseconds(4_000)
         },
         transactions("readers", "keys that keep changing are read under shared holds") { swarm, transactions, random in
             transactions.collects = 1

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
 import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineQueueCore
@@ -11,6 +12,7 @@ enum PreviousRelease {
         switch message {
         case .raft(_, let raft), .member(_, _, _, let raft): reads(raft)
         case .report(let report): report.room == nil
+        case .cacheRequest(_, _, _, .batch): false
         case .request(let routed): if case .queue(.restoreLetters) = routed.request { false } else { true }
         case .reply(_, _, .answer(.queue(let answer))):
             if case .published(let all) = answer.response { !all.contains { $0.status == .repeated } } else { true }

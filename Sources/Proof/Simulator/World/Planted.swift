@@ -262,12 +262,46 @@ package struct PlantedBug: Sendable {
             others: [.commitOrder, .exactlyOnce]
         ),
         PlantedBug(
-            name: "riders-overtake",
-            scenario: "job-queues",
+            name: "dependencies-ignored",
+            scenario: "batches",
+            checker: .commitOrder,
+            seeds: 60,
+            others: [.commitAtomicity, .exactlyOnce]
+        ),
+        PlantedBug(
+            name: "read-keys-forgotten",
+            scenario: "batches",
+            checker: .commitOrder,
+            seeds: 60,
+            others: [.commitAtomicity]
+        ),
+        PlantedBug(
+            name: "invalidations-unawaited",
+            scenario: "batches",
+            checker: .commitOrder,
+            seeds: 60,
+            others: [.commitAtomicity]
+        ),
+        PlantedBug(
+            name: "uncommitted-key-read",
+            scenario: "batches",
+            checker: .commitOrder,
+            seeds: 60,
+            others: [.commitAtomicity]
+        ),
+        PlantedBug(
+            name: "batch-runs-again",
+            scenario: "batches",
+            checker: .exactlyOnce,
+            seeds: 60,
+            others: [.commitAtomicity]
+        ),
+        PlantedBug(
+            name: "held-key-used",
+            scenario: "batches",
             checker: .commitAtomicity,
-            seeds: 20,
-            knownSeed: 4,
-            others: [.commitOrder]
+            seeds: 60,
+            others: [.commitOrder, .exactlyOnce]
         ),
         PlantedBug(
             name: "first-answers-for-all",

@@ -72,6 +72,7 @@ package final class Simulation {
     var cacheCalls: [CacheClientCall] = []
     var cacheRandom: SeededRandom
     let transactions: SimTransactions?
+    var sentScripts = SentScripts()
     var sessionOwners = LookupTable<SessionID, (client: Int, session: Int)>()
     /// The process of each router.
     var origins = LookupTable<UInt64, (node: Int, incarnation: UInt32)>()

@@ -22,6 +22,7 @@ package final class LoopCache {
     var routes: KeyRoutes<WaitingCall>
     /// Owners' data whose keys have moved, until it has been offered to their new shards.
     package internal(set) var strays: [CacheKeyData] = []
+    let batches: LoopBatches
     var gathered: GatheredWrites
     var writers = SlotTable<GatheredWriter>()
     package internal(set) var coordinator: TransactionCoordinator
@@ -62,6 +63,7 @@ package final class LoopCache {
         self.loop = loop
         cache = loop.context.cache
         clock = loop.clock
+        batches = LoopBatches(loop: loop)
         gathered = GatheredWrites(shards: cache.stripes.count)
         routes = KeyRoutes(slots: cache.stripes.count)
         tracking = TrackerTable(slots: cache.stripes.count)
@@ -85,6 +87,7 @@ package final class LoopCache {
 
     /// Drops the closures that hold this cache.
     func dismantle() {
+        batches.dismantle()
         callers = SlotTable()
         writers = SlotTable()
         _ = routes.takeLate(now: .distantFuture)
@@ -121,6 +124,7 @@ package final class LoopCache {
         for popped in effects.unclaimed { putBack(popped) }
         if case .space = loop.shortage { effects.completed = effects.completed.map { ($0, $1.namingFullDisk) } }
         for (token, result) in effects.completed { answer(token, result, now) }
+        for (token, result) in effects.endedBatches { batches.end(token, result) }
         for detour in effects.detours { follow(detour, now) }
         loop.observer?.changedLines(of: stripe.shard)
         // Whoever was answered may have come back: that step had effects of its own.
@@ -140,6 +144,8 @@ package final class LoopCache {
         epoch: CacheEpoch,
         to home: NodeID
     ) {
+        var request = request
+        if case .batch(let batch) = request { request = .batch(batches.filled(batch, for: home)) }
         if home == loop.context.node {
             loop.step(shard, .cache(.request(from: from, epoch, request)))
         } else {

@@ -74,6 +74,8 @@ package final class NodeContext: @unchecked Sendable {
     package var cipher: ValueCipher?
     /// The receiver of what the script stores of other nodes send.
     package var onScripts: @Sendable ([UInt8], NodeID) -> Void = { _, _ in }
+    /// Makes what runs the batches of other nodes on a loop. Without one they are declined.
+    package var makeBatchRunner: @Sendable (any EventLoop) -> BatchRunner? = { _ in nil }
     /// The receiver of the messages about channels, which is given nil for a new link.
     package var onChannels: @Sendable ([UInt8]?, NodeID) -> Void = { _, _ in }
     /// Is called while other nodes may count subscribers without this one.

@@ -60,7 +60,9 @@ extension ShardLoop {
                 break
             }
             hosted.isDirty = false
+            if hosted.replica.hasRunnableBatch() { cache.batches.run(at: hosted, now: now, until: end) }
             hosted.replica.flush(now: now, into: &hosted.gathered)
+            if hosted.replica.hasRunnableBatch() { markDirty(hosted) }
             countStore(of: hosted, now: now)
             observer?.flushed(hosted)
             hosted.commits.observe(&hosted.replica, now: now, context)

@@ -20,6 +20,11 @@ struct SlotTable<Value> {
         return 1 << 32 | UInt64(slots.count - 1)
     }
 
+    subscript(key: UInt64) -> Value? {
+        let index = Int(key & 0xffff_ffff)
+        return index < slots.count && UInt64(slots[index].generation) == key >> 32 ? slots[index].value : nil
+    }
+
     mutating func remove(_ key: UInt64) -> Value? {
         let index = Int(key & 0xffff_ffff)
         guard index < slots.count, UInt64(slots[index].generation) == key >> 32, let value = slots[index].value else {

@@ -59,6 +59,7 @@ package struct Engine: Sendable {
         context.writer.forgetWaiters()
         context.cache.journal.forgetWaiters()
         context.onScripts = { _, _ in }
+        context.makeBatchRunner = { _ in nil }
         context.onChannels = { _, _ in }
         context.onLeftOut = {}
         for loop in context.loops { loop.dismantle() }

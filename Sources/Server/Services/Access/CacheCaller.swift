@@ -53,12 +53,6 @@ package final class CacheCaller {
         }
         let (accessContext, name, permissions) = (accessContext, name(), request.permissions(of: accessContext.login))
         do { try accessContext.require(permissions, for: name) } catch { return completion(.failed(error)) }
-        if let host {
-            // One that lacks a grant is refused and audited in its own turn.
-            host.riders = host.riders.prefix {
-                CacheRequest.transaction($0).permissions(of: accessContext.login).allSatisfy(accessContext.login.may)
-            }
-        }
         let isShown = { (key: CacheKey) in accessContext.login.may(.cache(.read, key)) }
         service.perform(request, showing: isShown, scripts: host, keepsValues: keepsValues, isUse: isUse) { result in
             accessContext.record(name, permissions, ServiceResult.cache(result).problem)
@@ -206,9 +200,34 @@ package final class CacheCaller {
         guard let program = host.store.reader(for: call), service.budget.hasRoom(for: RequestBudget.unit) else {
             return nil
         }
-        var run = LineRun(port: port, host: host)
-        guard let done = run.run(program, call) else { return nil }
-        return (done.reply, done.calls, run.lookups)
+        return LineSource(port).run(program, call, by: host)
+    }
+
+    /// Whether `perform` would not refuse it.
+    package func mayPerform(_ request: CacheRequest) -> Bool {
+        !isChecked || accessContext.login.mayDoAll
+            || request.permissions(of: accessContext.login).allSatisfy(accessContext.login.may)
+    }
+
+    /// Whether the script is expected only to read.
+    package func onlyReads(_ call: ScriptCall, by host: ScriptHost) -> Bool {
+        call.isReadOnly || host.store.reader(for: call) != nil
+    }
+
+    /// Whether one leader has all keys, and will most likely run a batch of them.
+    package var hasOneLeader: Bool { port.shardForBatch(of: []) != nil }
+
+    package func isLogged(_ key: CacheKey) -> Bool { port.isLogged(key) }
+
+    package func hasLine(of key: CacheKey) -> Bool {
+        key.bytes.withUnsafeBytes { port.stamp(ofHit: $0, at: port.hitTime()) != nil }
+    }
+
+    /// Asks for the line of a key that is about to be read. Returns whether that was needed, and has counted as a miss.
+    package func prefetch(_ key: CacheKey) -> Bool {
+        guard !hasLine(of: key), mayRead(key) else { return false }
+        port.read(key, CacheReadOptions(timeout: service.timeout)) { _ in }
+        return true
     }
 
     /// Returns the lookups outside transactions since the last call.

@@ -13,9 +13,9 @@ package enum CacheRequest: Sendable, Equatable {
     /// Each key is read by itself, for its version.
     case watch([CacheKey])
     case write(CacheKey, CacheOperation, CacheWriteOptions)
-    /// Each write is carried out by itself, and writes to one key keep this order.
+    /// The writes take effect together, unless they are too many for a transaction.
     case writeMany([KeyWrite])
-    /// The first of five cases that are answered with `transacted`. All but `transaction` have one result there.
+    /// These writes and the next four cases are answered with `transacted`. All but `transaction` have one result.
     case setAll([KeyWrite], onlyIfNew: Bool)
     indirect case move(CacheMove)
     indirect case merge(StringMerge)
@@ -141,8 +141,7 @@ package enum CacheResult: Sendable, Equatable {
     /// A message on this channel, which leaves when its transaction has committed.
     case announced(Topic)
     indirect case transacted(CacheTransacted)
-    /// The results of a transaction and of as many of `ScriptHost.riders` as have shared its commit.
-    case convoyed([CacheResult])
+
     /// A check of this key does not hold, and nothing was done.
     case checkFailed(CacheKey)
     indirect case scripted(ScriptReply)
@@ -168,17 +167,13 @@ package enum CacheResult: Sendable, Equatable {
 
     /// The messages of the transactions that have this result.
     var messages: [ChannelMessage] {
-        switch self {
-        case .transacted(let done): done.messages
-        case .convoyed(let results): results.flatMap { $0.messages }
-        default: []
-        }
+        if case .transacted(let done) = self { done.messages } else { [] }
     }
 
     /// Replaces the announcements by counts, of which it takes one for each of its `messages`.
     func counting(receivers: inout ArraySlice<Int>) -> CacheResult {
         switch self {
-        case .convoyed(let results): return .convoyed(results.map { $0.counting(receivers: &receivers) })
+
         case .transacted(var done) where !done.messages.isEmpty:
             var next = 0
             for place in done.results.indices {

@@ -70,11 +70,11 @@ package final class CacheService {
                 completion(result)
             }
         case .watch(let keys): ReadBatch(self, keys, completion).begin()
-        case .setAll(let writes, onlyIfNew: false): setAll(writes, completion)
+        case .setAll(let writes, onlyIfNew: false), .writeMany(let writes): perform(request, of: writes, completion)
         case .setAll, .move, .merge, .script:
             run(RequestTransaction(requests: [request]), host, isUse: isUse, completion)
         case .transaction(let transaction): run(transaction, host, isUse: isUse, completion)
-        case .writeMany(let writes): CacheWriteBatch(writes, self, completion).begin()
+
         case .scan(let scan): page(scan, isShown, completion)
         case .collections(let asked): perform(asked, by: host, isUse: isUse, completion: completion)
         case .publish(let message):
@@ -149,16 +149,27 @@ package final class CacheService {
         TransactionRun(transaction, self, host: host, isUse: isUse, completion: completion).begin()
     }
 
-    /// MGET and MSET go key by key where no transaction can take them, because they did so before there were
+    /// MGET, MSET and DEL go key by key where no transaction can take them, because they did so before there were
     /// transactions.
     private func consistentRead(_ keys: [CacheKey], _ keepsValues: Bool, _ completion: @escaping (CacheResult) -> Void)
     {
-        guard (2...EntrySize.largest.keys).contains(keys.count) else {
-            return ReadBatch(self, keys, keepsValues: keepsValues, completion).begin()
+        let oneByOne = { ReadBatch(self, keys, keepsValues: keepsValues, completion).begin() }
+        guard (2...port.maxTransactionKeys).contains(keys.count) else { return oneByOne() }
+        guard keys.count <= EntrySize.largest.keys else {
+            return run(RequestTransaction(requests: [.readMany(keys)]), nil) { result in
+                switch result {
+                case .transacted(let done):
+                    completion(
+                        result.weight <= Self.readBytes || !keepsValues ? done.results[0] : .failed(.tooManyReadBytes)
+                    )
+                case .failed(let problem) where problem.kind == .tooLarge: oneByOne()
+                default: completion(result)
+                }
+            }
         }
-        port.consistentRead(keys, timeout: timeout) { [self] result in
+        port.consistentRead(keys, timeout: timeout) { result in
             switch result {
-            case .refused: ReadBatch(self, keys, keepsValues: keepsValues, completion).begin()
+            case .refused: oneByOne()
             case .failed(let failure): completion(.failed(Problem(failure)))
             case .found(let data, _):
                 let reads = CacheResult.reads(
@@ -169,13 +180,14 @@ package final class CacheService {
         }
     }
 
-    private func setAll(_ writes: [KeyWrite], _ completion: @escaping (CacheResult) -> Void) {
+    private func perform(_ request: CacheRequest, of writes: [KeyWrite], _ completion: @escaping (CacheResult) -> Void)
+    {
         var keys = KeyIndex()
         let limit = port.maxTransactionKeys
         if writes.count > limit, writes.contains(where: { keys.insert($0.key) == limit }) {
             return CacheWriteBatch(writes, self, completion).begin()
         }
-        run(RequestTransaction(requests: [.setAll(writes, onlyIfNew: false)]), nil) { [self] result in
+        run(RequestTransaction(requests: [request]), nil) { [self] result in
             guard case .failed(let problem) = result, problem.kind == .tooLarge else { return completion(result) }
             CacheWriteBatch(writes, self, completion).begin()
         }

@@ -41,7 +41,7 @@ package struct CollectionRequest: Sendable, Equatable {
 }
 
 extension CacheRequest {
-    var isPop: Bool {
+    package var isPop: Bool {
         switch self {
         case .write(_, .collection(let operation), _): operation.isPop
         case .collections(let request): if case .popFirst = request.program { true } else { false }

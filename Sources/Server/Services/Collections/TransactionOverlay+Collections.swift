@@ -1,6 +1,7 @@
-// SPDX-License-Identifier: Apache-2.0
-import SynclineCacheCore
+package import SynclineCacheCore
 import SynclineCollectionCore
+// SPDX-License-Identifier: Apache-2.0
+import SynclineEncryption
 import SynclineLoopSupport
 import SynclinePrimitives
 
@@ -57,6 +58,32 @@ private struct OverlayKeys: CollectionKeys {
 }
 
 extension TransactionOverlay {
+    /// Returns what has to be found out about a stub before the request can be performed.
+    @inline(__always) package func consultation(for request: CacheRequest) -> Consultation? {
+        consultations.hasStubs ? firstQuestion(of: request) : nil
+    }
+
+    @inline(never) private func firstQuestion(of request: CacheRequest) -> Consultation? {
+        if let (key, operation) = request.loneCollectionOperation {
+            guard consultations.findings.isEmpty, let line = line(of: key), line.forwarded == nil,
+                CacheOperation.collection(operation).validateInPieces(key: key) == nil,
+                encryption?.covers(key) != true || !operation.addsContent
+            else { return nil }
+            return line.draft.consultation(for: operation, of: key)
+        }
+        switch request {
+        case .collections, .move:
+            guard request.consultedKeys.contains(where: { line(of: $0)?.draft.current.collection?.isStub == true })
+            else { return nil }
+            // A request cannot wait, so it is tried on a copy until it has all its answers.
+            var trial = self
+            trial.consultations.isTrial = true
+            _ = trial.perform(request)
+            return trial.consultations.unanswered.first
+        default: return nil
+        }
+    }
+
     /// Whether the last request has only paused. Its result then means nothing, and it has to be performed again.
     package var isWithinRequest: Bool { consultations.progress.isUnfinished }
 

@@ -44,12 +44,12 @@ package final class ScriptHost {
     package let accessContext: AccessContext
     /// Whether the connection needs a version for each of its changes, which the members of a convoy do not get.
     package var needsVersions = false
-    /// The transactions that wait behind the present one on its connection. The first of them may share its commit,
-    /// and nothing is done of the others.
-    package var riders: [RequestTransaction] = []
+    /// Whether the client is another node's, and whether a script has then asked for what only that node can give.
+    package internal(set) var isGuest = false
+    package var needsOwnNode = false
     /// The hub to which the messages of its transactions go.
     package var channels: ChannelHub?
-    let start: Start
+    package let start: Start
 
     package typealias Start = @Sendable (ScriptProgram, ScriptCall, ScriptHost) -> any ScriptRun
 
@@ -59,9 +59,9 @@ package final class ScriptHost {
 
     /// Returns a function that makes the same host on the loop that calls it.
     func forOtherLoop(budget: RequestBudget) -> @Sendable (any EventLoop) -> ScriptHost {
-        { [store, accessContext, start, riders, channels] loop in
+        { [store, accessContext, start, channels] loop in
             let host = ScriptHost(store, loop: store.loop(loop, budget), accessContext: accessContext, start: start)
-            host.riders = riders
+
             host.channels = channels
             return host
         }

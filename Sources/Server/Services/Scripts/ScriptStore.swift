@@ -116,6 +116,18 @@ package final class ScriptStore: Sendable {
         }
     }
 
+    /// Returns nil unless all scripts are here. Those that are not are asked for, so that the next call finds them.
+    func knownPrograms(for requests: [CacheRequest], on loop: any EventLoop) -> [Lookup?]? {
+        var textBytes = 0
+        let found = requests.map { program($0, textBytes: &textBytes) }
+        var hasAll = true
+        for case (.script(let call), .failure?) in zip(requests, found) {
+            hasAll = false
+            if case .digest(let digest) = call.body { _ = fetch(digest, on: loop) }
+        }
+        return hasAll ? found : nil
+    }
+
     private func programs(for requests: ArraySlice<CacheRequest>) -> [Lookup?] {
         var found: [Lookup?] = []
         found.reserveCapacity(min(requests.count, LoopTurns.items))
@@ -159,8 +171,10 @@ package final class ScriptStore: Sendable {
         if case .source(let source) = call.body, source.count > Self.maxReaderBytes { return nil }
         var textBytes = 0
         guard case .success(let found) = program(of: call, textBytes: &textBytes) else { return nil }
-        return readers.withLock { $0.contains(ObjectIdentifier(found)) } ? found : nil
+        return isReader(found) ? found : nil
     }
+
+    func isReader(_ program: ScriptProgram) -> Bool { readers.withLock { $0.contains(ObjectIdentifier(program)) } }
 
     func note(_ program: ScriptProgram, onlyReads: Bool) {
         readers.withLock { readers in

@@ -47,7 +47,7 @@ final class ConvoyRouter: Sendable {
             let run = TransactionRun(transaction, service, host: makeHost(loop), isUse: isUse) { result in
                 caller.eventLoop.execute { caller.value(result) }
             }
-            run.begin(mayMove: false)
+            run.begin(hasMoved: true)
         }
     }
 }

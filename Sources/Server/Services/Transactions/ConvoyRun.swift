@@ -7,21 +7,8 @@ import SynclinePrimitives
 
 /// One convoy, from its departure to its answers: it holds and peeks at the keys, runs the members and commits.
 final class ConvoyRun {
-    /// A transaction and its riders.
-    private final class Party {
-        let run: TransactionRun
-        /// Those that have yet to run, and those that have run.
-        var waiting: ArraySlice<TransactionBody>
-        var members: [Member] = []
-
-        init(_ run: TransactionRun) {
-            self.run = run
-            waiting = [run.body] + run.riders[...]
-        }
-    }
-
     private struct Member {
-        let body: TransactionBody
+        let run: TransactionRun
         let keys: [CacheKey]
         /// The function that makes the answer from the outcomes of the convoy's steps.
         let answer: ([StepOutcome]) -> CacheResult
@@ -33,9 +20,10 @@ final class ConvoyRun {
     private let runner: TransactionRunner
     private var forwarded = JoinedSteps()
 
-    /// A party for each ticket, and the place of the one that runs.
-    private var parties: [Party] = []
-    private var current = 0
+    /// The transactions that have yet to run, the first of which may be running, and those that have run.
+    private var waiting: ArraySlice<TransactionRun> = []
+    private var members: [Member] = []
+    private var takenTickets = 0
     private var isWithinMember = false
     /// Those who have left. They go on when this convoy takes nobody in any more.
     private var leavers: [(run: TransactionRun, fate: ConvoyFate)] = []
@@ -91,14 +79,11 @@ final class ConvoyRun {
     private func advance() {
         isWaiting = false
         while !isWaiting {
-            guard current < parties.count else {
+            guard let body = waiting.first?.body else {
                 if takeNewcomers() { continue }
                 return commit()
             }
-            guard let body = parties[current].waiting.first else {
-                current += 1
-                continue
-            }
+
             if convoy.needsValues { perform(body) } else { forward(body) }
         }
     }
@@ -106,8 +91,8 @@ final class ConvoyRun {
     /// Returns false if there are none.
     private func takeNewcomers() -> Bool {
         if now < closesAt { convoys.table.refill(&convoy, now: now) }
-        guard parties.count < convoy.tickets.count else { return false }
-        parties += convoy.tickets[parties.count...].compactMap(convoys.take).map(Party.init)
+        guard takenTickets < convoy.tickets.count else { return false }
+        waiting += convoy.tickets[exchange(&takenTickets, with: convoy.tickets.count)...].compactMap(convoys.take)
         if convoy.needsValues { peek(convoy.keys.filter { !runner.overlay.knows($0) && unpeeked[$0] == nil }) }
         return true
     }
@@ -146,7 +131,10 @@ final class ConvoyRun {
         guard !overlay.hasOwnLine(where: { $0.draft.isChanged && delaysOthers($0.key) }) else { return .alone }
         let answer = failed ?? body.summary(of: &overlay)
         convoys.noteEnd(of: body, on: &overlay)
-        keep(Member(body: body, keys: overlay.ownKeys { _ in true }) { _ in answer }, using: overlay.usedKeys)
+        keep(
+            Member(run: waiting[waiting.startIndex], keys: overlay.ownKeys { _ in true }) { _ in answer },
+            using: overlay.usedKeys
+        )
         overlay.keepMember()
         return nil
     }
@@ -165,7 +153,7 @@ final class ConvoyRun {
         guard !forwarded.mayUndoCreation(steps) else { return dismiss(body, .later) }
         guard !steps.contains(where: { delaysOthers($0.key) }) else { return dismiss(body, .alone) }
         let share = forwarded.append(steps)
-        let member = Member(body: body, keys: []) { outcomes in
+        let member = Member(run: waiting[waiting.startIndex], keys: []) { outcomes in
             #if PLANTED_BUGS
                 let share = PlantedServiceBug.firstAnswersForAll.isPlanted ? share.movedToFront : share
             #endif
@@ -186,23 +174,21 @@ final class ConvoyRun {
     }
 
     private func keep(_ member: Member, using keys: @autoclosure () -> [CacheKey]) {
-        if member.body.isUse { service.port.noteUses(of: keys()) }
-        convoy.count(load(of: member.body), hasLeft: false)
-        parties[current].members.append(member)
-        parties[current].waiting.removeFirst()
+        if member.run.body.isUse { service.port.noteUses(of: keys()) }
+        convoy.count(load(of: member.run.body), hasLeft: false)
+        members.append(member)
+        waiting.removeFirst()
         isWithinMember = false
     }
 
-    /// The member leaves without a trace, and so do its riders. A rider gets its own turn on its connection.
+    /// The member leaves without a trace.
     private func dismiss(_ body: TransactionBody, _ fate: ConvoyFate) {
-        let party = parties[current]
+
         convoy.count(load(of: body), hasLeft: true)
         body.restart()
         runner.overlay.undoMember()
         isWithinMember = false
-        if party.members.isEmpty { leavers.append((party.run, fate)) }
-        let overtakes = !party.members.isEmpty && convoys.table.leavesOut(.ridersOvertake)
-        party.waiting = overtakes ? party.waiting.dropFirst() : []
+        leavers.append((waiting.removeFirst(), fate))
     }
 
     // MARK: Peeks
@@ -211,7 +197,7 @@ final class ConvoyRun {
         let fates = keys.compactMap { unpeeked[$0] }
         guard keys.count <= ConvoyLimits.keys, !fates.contains(.alone) else { return dismiss(body, .alone) }
         guard fates.isEmpty else {
-            if parties[current].members.isEmpty { parties[current].run.unpeeked += keys }
+            waiting.first?.unpeeked += keys
             return dismiss(body, .again)
         }
         // The lines of those who have left count too, since each was work.
@@ -252,7 +238,7 @@ final class ConvoyRun {
     // MARK: The commit
 
     private func commit() {
-        parties.removeAll { $0.members.isEmpty }
+
         var transaction = CacheTransaction(convoy.needsValues ? runner.overlay.steps : forwarded.steps)
         let steps = transaction.steps
         let written = steps.compactMap { $0.isWrite ? $0.key : nil }
@@ -288,26 +274,22 @@ final class ConvoyRun {
         let fate = convoys.table.end(convoy, ending)
         // Those who try again belong in the next convoy. A client's next request must not find the key busy in vain.
         if fate == .again, case .conflict(let key, _) = ending {
-            for party in parties {
-                for member in party.members where member.keys.contains(key) {
-                    convoys.noteLoss(of: member.body, at: key, service)
-                }
-                party.run.usedKeys = party.members.flatMap(\.keys)
-                party.run.tryAgain(after: convoy.key)
+            for member in members {
+                if member.keys.contains(key) { convoys.noteLoss(of: member.run.body, at: key, service) }
+                member.run.usedKeys = member.keys
+                member.run.tryAgain(after: convoy.key)
             }
         }
         convoys.depart(convoy.key, service, isBehindMessages: runner.overlay.hasPublished)
         switch fate {
         case .answered: answer { $0.answer(outcomes) }
-        case .unknown: answer { .failed($0.body.problem(ofUnknownCommit: reason)) }
-        case .alone: for party in parties { party.run.goAlone() }
+        case .unknown: answer { _ in .failed(.unknownTransaction(reason)) }
+        case .alone: for member in members { member.run.goAlone() }
         case .again, .later: break
         }
     }
 
     private func answer(_ result: (Member) -> CacheResult) {
-        for party in exchange(&parties, with: []) {
-            party.run.answer(party.members.count == 1 ? result(party.members[0]) : .convoyed(party.members.map(result)))
-        }
+        for member in exchange(&members, with: []) { member.run.answer(result(member)) }
     }
 }

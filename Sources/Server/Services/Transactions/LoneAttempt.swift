@@ -92,6 +92,7 @@ final class LoneAttempt {
         let mayPause = body.host != nil
         let stop = runner.perform(body) { excess == nil && (body.work < ScriptLimits.stepsPerSlice || !mayPause) }
         if let excess { return end(.failed(excess)) }
+        if runner.overlay.hasBeenWritten, !run.wasOffered, body.host != nil, goesToLeader() { return }
         if case .done = stop { return commit() }
         guard mayWait() else { return }
         switch stop {
@@ -102,6 +103,13 @@ final class LoneAttempt {
         case .asks(let request): ask(request)
         case .consults(let question): consult(question)
         }
+    }
+
+    /// A script that was expected only to read has written. Its leader can run it without the risk of a conflict.
+    private func goesToLeader() -> Bool {
+        for case .success(let program)? in body.programs { body.host?.store.note(program, onlyReads: false) }
+        guard !runner.isHolding, !run.isSweeping, !body.hasPaused else { return false }
+        return run.beginAtLeader(hasWritten: true)
     }
 
     /// Ends the attempt unless it has time and room left. A large one that lacks only room begins anew later.

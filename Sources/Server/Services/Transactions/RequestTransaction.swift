@@ -14,9 +14,14 @@ package struct RequestTransaction: Sendable, Equatable {
     package var looks: Set<Int> = []
     /// What the requests at these places show of the values that they read.
     package var parts: [Int: ReadPart] = [:]
-    /// Whether it is one command of a pipeline, which is a transaction only to share a commit. If no convoy takes it,
-    /// nothing is done and its result is an empty `convoyed`.
-    package var isPipelined = false
+    /// If it stands for several commands of a pipeline, the number of requests up to the end of each. The leader may
+    /// then carry out only the first of those commands, and the result has only their requests.
+    package var commandEnds: [Int] = []
+    /// The places of the pipeline's pops outside MULTI. What they take is put back if its outcome comes too late.
+    /// Only a batch can be followed that far, so the transaction is refused if no leader runs it.
+    package var lonePops: [Int] = []
+
+    var hasScripts: Bool { requests.contains { if case .script = $0 { true } else { false } } }
 
     package init(checks: [CacheCheck] = [], requests: [CacheRequest]) {
         self.checks = checks
@@ -25,12 +30,12 @@ package struct RequestTransaction: Sendable, Equatable {
 }
 
 extension CacheRequest {
-    /// Whether a transaction can stand in for it. Only a lone pop is put back when its outcome comes too late.
-    package var mayRide: Bool {
+    /// Whether a transaction can stand in for it.
+    package var suitsPipeline: Bool {
         switch self {
-        case .read, .readMany, .writeMany, .setAll, .move, .merge: true
-        case .write: !hasWriteOptions && !isPop && !isAboutAll
-        case .collections(let request): request.timeout == nil && !isPop
+        case .read, .readMany, .writeMany, .setAll, .move, .merge, .script, .publish: true
+        case .write: !hasWriteOptions && !isAboutAll
+        case .collections(let request): request.timeout == nil
         default: false
         }
     }
@@ -41,11 +46,16 @@ package struct CacheCheck: Sendable, Equatable {
     package var key: CacheKey
     let condition: CacheCondition
     /// An absent key must still have this version, so it was not created and removed meanwhile.
-    private var absentAt: CacheVersion?
+    private(set) var absentAt: CacheVersion?
 
     package init(_ key: CacheKey, _ condition: CacheCondition) {
         self.key = key
         self.condition = condition
+    }
+
+    init(_ key: CacheKey, _ condition: CacheCondition, absentAt: CacheVersion?) {
+        self.init(key, condition)
+        self.absentAt = absentAt
     }
 
     /// The key must be as it was read.
@@ -95,6 +105,13 @@ package struct CacheTransacted: Sendable, Equatable {
     package var calls = 0
     /// The messages to publish now that it has committed.
     package var messages: [ChannelMessage] = []
+    /// Whether any request has tried to write.
+    var hasWritten = false
+
+    /// Returns the share of one command of a pipeline.
+    package func part(_ places: Range<Int>) -> CacheTransacted {
+        CacheTransacted(requests: Array(requests[places]), results: Array(results[places]), messages: messages)
+    }
 
     package struct Shown: Equatable {
         package let key: CacheKey

@@ -14,7 +14,7 @@ final class TransactionBody {
     let host: ScriptHost?
     let isUse: Bool
     var plan = TransactionPlan()
-    /// The scripts, in the order of the requests, with nil for a request that is no script.
+    /// The scripts, in the order of the requests, with nil for a request that is no script. It is empty if none is.
     var programs: [ScriptStore.Lookup?] = []
     /// The work done since the last pause.
     var work = 0
@@ -25,8 +25,8 @@ final class TransactionBody {
     /// The first answer that is a limit of Syncline's own. The other requests may remove what that one was to read or
     /// to copy, so their writes must not be committed.
     private(set) var exceededLimit: CacheResult?
-    private var calls = 0
-    private var hasMetChecks = false
+    private(set) var calls = 0
+    private(set) var hasMetChecks = false
     /// The number of times that the node's scripts had been killed when the running one first paused.
     private var kills: Int?
     /// The places of the scripts that were killed, which no later attempt runs either.
@@ -47,36 +47,6 @@ final class TransactionBody {
     /// Its script, if it is nothing else.
     var script: ScriptProgram? { programs.count == 1 ? try? programs[0]?.get() : nil }
 
-    /// Returns those of the host's riders that can share a convoy with this transaction as they are.
-    func riders(_ service: CacheService) -> [TransactionBody] {
-        guard let host, !host.riders.isEmpty else { return [] }
-        // A commit of several keys is always logged, and waits for Redis if one of them does.
-        let isOrdinary = { (key: CacheKey) in service.port.isLogged(key) && !service.port.waitsForRedis(key) }
-        let takesOtherKeys = plan.named.allSatisfy(isOrdinary)
-        var found: [TransactionBody] = []
-        var keys = KeyIndex(plan.named)
-        var textBytes = 0
-        for transaction in host.riders.prefix(ConvoyLimits.members - 1) {
-            let next = TransactionBody(transaction, host: host, isUse: isUse)
-            var survey = TransactionPlan.Survey(transaction.checks, encryption: service.encryption)
-            for request in transaction.requests { survey.add(request, mayUse: host.mayUse) }
-            next.plan = TransactionPlan(survey, transaction)
-            for key in next.plan.named { keys.insert(key) }
-            guard next.plan.suitsConvoy(transaction, isLogged: service.port.isLogged),
-                next.plan.named == plan.named || takesOtherKeys && next.plan.named.allSatisfy(isOrdinary),
-                keys.keys.count <= ConvoyLimits.keys / 2
-            else { break }
-            for request in transaction.requests {
-                guard textBytes < ScriptStore.bytesPerSlice else { return found }
-                next.programs.append(host.store.program(request, textBytes: &textBytes))
-                // In its own turn the other nodes are asked for the script.
-                if case .failure?? = next.programs.last { return found }
-            }
-            found.append(next)
-        }
-        return found
-    }
-
     // MARK: An attempt
 
     func restart() {
@@ -85,6 +55,13 @@ final class TransactionBody {
         results.reserveCapacity(transaction.requests.count)
         resultBytes = 0
         exceededLimit = nil
+    }
+
+    /// An absent key's version rises at its leader with each removal of a neighbour. The node's line has kept the one
+    /// that was watched, so it tells more exactly whether the key has come and gone.
+    func meetChecks(onLinesOf port: any CachePort) {
+        let absent = transaction.checks.filter { $0.absentAt != nil }
+        hasMetChecks = absent.allSatisfy { port.held($0.key, maxBytes: 0)?.version == $0.absentAt }
     }
 
     func failedCheck(on overlay: inout TransactionOverlay) -> CacheResult? {
@@ -110,6 +87,7 @@ final class TransactionBody {
             return nil
         }
         let request = transaction.requests[results.count]
+        if !transaction.commandEnds.isEmpty { overlay.forbidOverdraft() }
         if case .script(let call) = request, let host, let program = programs[results.count] {
             switch program {
             case .failure(let mistake): add(.scripted(.error(mistake.line)))
@@ -125,6 +103,28 @@ final class TransactionBody {
         let result = overlay.perform(request, isUse: !transaction.looks.contains(results.count))
         if !overlay.isWithinRequest { add(shownPart(of: result, at: results.count)) }
         return nil
+    }
+
+    /// Performs the requests on an overlay with a source. Returns false if they have not come to their end.
+    /// - Parameter isEnough: Whether a pipeline is to end with the command that has just ended.
+    @inline(__always) func performAtOnce(
+        on overlay: inout TransactionOverlay,
+        while mayGoOn: (inout TransactionOverlay) -> Bool,
+        until isEnough: (inout TransactionOverlay) -> Bool = { _ in false }
+    ) -> Bool {
+        var commands = 0
+        while !isDone {
+            guard case .none = step(on: &overlay, knowsKeys: true), !overlay.lacksKey, mayGoOn(&overlay) else {
+                endScript()
+                return false
+            }
+            guard commands < transaction.commandEnds.count, transaction.commandEnds[commands] == results.count else {
+                continue
+            }
+            commands += 1
+            if isEnough(&overlay) { break }
+        }
+        return true
     }
 
     /// Performs the requests again, now with the answers of the homes.
@@ -145,13 +145,6 @@ final class TransactionBody {
     /// The overlay is inout only so that it is not copied.
     @inline(never) func summary(of overlay: inout TransactionOverlay) -> CacheResult {
         .transacted(overlay.summary(transaction.requests, results, calls: calls))
-    }
-
-    /// Returns its answer after a commit whose outcome is not known.
-    func problem(ofUnknownCommit reason: String) -> Problem {
-        guard transaction.isPipelined else { return .unknownTransaction(reason) }
-        let isRead = transaction.requests[0].writtenKeys.isEmpty
-        return Problem(isRead ? CacheFailure.unavailable(reason: reason) : .unknown(reason: reason))
     }
 
     private func add(_ result: CacheResult) {

@@ -36,7 +36,7 @@ package struct TransactionOverlay {
     private var beginsByAdding = false
     /// The bytes that the lines take beside their values.
     private(set) var lineBytes = 0
-    private let encryption: EncryptingCachePort?
+    let encryption: EncryptingCachePort?
     /// The messages that leave after the commit, and their number at the savepoint.
     private var messages: [ChannelMessage] = []
     private var savedMessages = 0
@@ -49,8 +49,21 @@ package struct TransactionOverlay {
     private(set) var lookups = KeyLookups()
     /// Whether the homes have answered, so that only the reads of forwarded keys are new.
     private var hasOutcomes = false
+    /// The source from which it takes each key when that is first needed. Without one, it has to `learn` them.
+    private var source: (any KeySource)?
+    /// Whether the source has lacked a key.
+    private var hasMissed = false
 
     init(encryption: EncryptingCachePort?) { self.encryption = encryption }
+
+    init(on source: any KeySource, keys: Int) {
+        encryption = nil
+        self.source = source
+        lines.reserveCapacity(keys)
+    }
+
+    /// Whether it has needed more than its source has, so that nothing of what it has performed counts.
+    var lacksKey: Bool { hasMissed || !consultations.unanswered.isEmpty }
 
     var keys: [CacheKey] { places.keys }
     var usedKeys: [CacheKey] { ownKeys { $0.isUsed } }
@@ -78,6 +91,7 @@ package struct TransactionOverlay {
         let place = places.insert(key)
         guard place == lines.count else { return place }
         lines.append(Line(key: key))
+        lines[place].draft.keepsEffect = source != nil
         lineBytes += key.bytes.count + MemoryLayout<Line>.stride
         return place
     }
@@ -96,16 +110,25 @@ package struct TransactionOverlay {
         places[key].map { lines[$0].base?.version != nil || lines[$0].draft.isChanged } ?? false
     }
 
+    /// Returns the key's line, if it has one.
+    func line(of key: CacheKey) -> Line? { places[key].map { lines[$0] } }
+
     func forwards(_ key: CacheKey) -> Bool { places[key].flatMap { lines[$0].forwarded } != nil }
 
     mutating func learn(_ keys: [CacheKey], _ reads: [LineData]) {
         for (key, read) in zip(keys, reads) { learn(key, read) }
     }
 
-    mutating func learn(_ key: CacheKey, _ read: LineData) {
-        let place = place(key)
+    mutating func learn(_ key: CacheKey, _ read: LineData) { learn(read, at: place(key)) }
+
+    @inline(__always) private mutating func fetch(at place: Int) {
+        guard let source, lines[place].base?.version == nil, !lines[place].draft.isChanged else { return }
+        if let read = source.value(of: lines[place].key) { learn(read, at: place) } else { hasMissed = true }
+    }
+
+    private mutating func learn(_ read: LineData, at place: Int) {
         bytes += read.bytes
-        if read.collection?.isStub == true { consultations.hasStubs = true }
+        if source == nil, read.collection?.isStub == true { consultations.hasStubs = true }
         lines[place].base = read
         lines[place].draft = KeyDraft(
             value: read.value,
@@ -113,7 +136,8 @@ package struct TransactionOverlay {
             remaining: read.remaining,
             collection: read.collection
         )
-        if sweep?.isRemoved(key) == true { lines[place].draft = KeyDraft() }
+        lines[place].draft.keepsEffect = source != nil
+        if sweep?.isRemoved(lines[place].key) == true { lines[place].draft = KeyDraft() }
         // A rollback must not bring back the draft from before the key was known.
         if saved?.isEmpty == false { saved?[place] = nil }
     }
@@ -125,6 +149,7 @@ package struct TransactionOverlay {
 
     /// Returns the keys that must be learned before the request can be performed.
     package func missing(for request: CacheRequest) -> [CacheKey] {
+        guard source == nil else { return [] }
         if case .read(let key) = request { return knows(key) ? [] : [key] }
         return request.consultedKeys.filter { [isRemoval = sweep != nil && request.isRemoval] key in
             if isRemoval, sweep?.isListed(key) == true { return false }
@@ -132,38 +157,10 @@ package struct TransactionOverlay {
         }.distinct
     }
 
-    /// Returns what has to be found out about a stub before the request can be performed.
-    @inline(__always) package func consultation(for request: CacheRequest) -> Consultation? {
-        consultations.hasStubs ? firstQuestion(of: request) : nil
-    }
-
-    @inline(never) private func firstQuestion(of request: CacheRequest) -> Consultation? {
-        if let (key, operation) = request.loneCollectionOperation {
-            guard consultations.findings.isEmpty, let place = places[key], lines[place].forwarded == nil,
-                CacheOperation.collection(operation).validateInPieces(key: key) == nil,
-                encryption?.covers(key) != true || !operation.addsContent
-            else { return nil }
-            return lines[place].draft.consultation(for: operation, of: key)
-        }
-        switch request {
-        case .collections, .move:
-            guard
-                request.consultedKeys.contains(where: {
-                    places[$0].flatMap { lines[$0].draft.current.collection }?.isStub == true
-                })
-            else { return nil }
-            // A request cannot wait, so it is tried on a copy until it has all its answers.
-            var trial = self
-            trial.consultations.isTrial = true
-            _ = trial.perform(request)
-            return trial.consultations.unanswered.first
-        default: return nil
-        }
-    }
-
     /// A key that an earlier member of a convoy has changed is no longer as it was watched.
     mutating func meets(_ check: CacheCheck, isFirst: Bool) -> Bool {
         let place = touch(check.key)
+        fetch(at: place)
         guard !lines[place].draft.isChanged else { return false }
         lines[place].isSeen = true
         return lines[place].base.map { check.holds(of: $0, isFirst: isFirst) } ?? false
@@ -315,7 +312,9 @@ package struct TransactionOverlay {
             if !move.keepsSource { renamedBytes = max(renamedBytes, whole.value.bytes) }
         }
         let wasAdding = beginsByAdding
+        let isOriginal = !lines[touch(move.source)].draft.isChanged
         let written = write(move.target, operation)
+        if written.answer == .done, isOriginal { lines[touch(move.target)].draft.source = move.source }
         if !move.keepsSource { beginsByAdding = wasAdding }
         if written.answer == .done, !move.keepsSource {
             _ = write(move.source, .remove(condition: .always, wantsOld: false))
@@ -350,6 +349,7 @@ package struct TransactionOverlay {
     mutating func look(_ key: CacheKey) -> CacheRead { look(at: touch(key)) }
 
     private mutating func look(at place: Int) -> CacheRead {
+        fetch(at: place)
         if isUse { lines[place].isUsed = true }
         guard lines[place].forwarded == nil else {
             let written = forward(.get, place)
@@ -381,6 +381,7 @@ package struct TransactionOverlay {
             return CacheWritten(answer, .zero)
         }
         let place = touch(key)
+        if operation.needsCurrent { fetch(at: place) }
         let inner = if case .collection(let inner) = operation { inner } else { CollectionOperation?.none }
         if inner?.isWrite == false { showCollection(at: place) } else { noteWrite(needsRoom: operation.storesValue) }
         if isUse { lines[place].isUsed = true }
@@ -423,6 +424,9 @@ package struct TransactionOverlay {
 
     // MARK: Committing
 
+    /// A pipeline's commands are no script, so none of them may finish in a full store because of another.
+    mutating func forbidOverdraft() { beginsByAdding = true }
+
     /// As in Redis, a script that has begun by removing may finish in a full store, so that workers can drain it.
     var beginsByRemoving: Bool { hasBeenWritten && !beginsByAdding }
 
@@ -460,20 +464,28 @@ package struct TransactionOverlay {
         }
     }
 
-    func summary(_ requests: [CacheRequest], _ results: [CacheResult], calls: Int) -> CacheTransacted {
+    /// - Parameter given: The version that the leader gives to the changed keys, if the caller needs those.
+    func summary(_ requests: [CacheRequest], _ results: [CacheResult], calls: Int, given: CacheVersion? = nil)
+        -> CacheTransacted
+    {
         var summary = CacheTransacted(
             requests: requests,
             results: results,
             unchanged: unchanged,
             lookups: lookups,
             calls: calls,
-            messages: messages
+            messages: messages,
+            hasWritten: hasBeenWritten
         )
         if !lines.isEmpty, lines[0].outcome?.version != nil { summary.versions.reserveCapacity(lines.count) }
         visitOwnPlaces { place in
             if let version = lines[place].outcome?.version { summary.versions[lines[place].key] = version }
+            if let given, lines[place].draft.isChanged { summary.versions[lines[place].key] = given }
             guard lines[place].isShown else { return }
-            let isWritten = lines[place].outcome?.version != nil || hasBeenWritten && !lines[place].operations.isEmpty
+            let isWritten =
+                source != nil
+                ? lines[place].draft.isChanged
+                : lines[place].outcome?.version != nil || hasBeenWritten && !lines[place].operations.isEmpty
             summary.shown.append(.init(key: lines[place].key, version: isWritten ? nil : lines[place].base?.version))
         }
         return summary

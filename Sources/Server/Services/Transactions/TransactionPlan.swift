@@ -12,8 +12,6 @@ struct TransactionPlan {
     private(set) var forwarded: [CacheKey] = []
     /// All the keys that the transaction names.
     private(set) var named: [CacheKey] = []
-    /// The number of values that the homes return.
-    private(set) var returnedValues = 0
 
     init() {}
 
@@ -31,7 +29,7 @@ struct TransactionPlan {
             return
         }
         forwarded = written.keys
-        returnedValues = values
+
         read = (transaction.checks.map(\.key) + consulted.filter { !written.contains($0) }).distinct
     }
 
@@ -48,7 +46,7 @@ struct TransactionPlan {
         guard requests.count <= ConvoyLimits.memberRequests, named.count <= ConvoyLimits.memberKeys else {
             return false
         }
-        if transaction.isPipelined { return named.allSatisfy(isLogged) }
+
         guard !forwarded.isEmpty else {
             return requests.contains {
                 switch $0 {

@@ -8,8 +8,9 @@ import SynclinePrimitives
 import SynclineScriptCore
 import SynclineTelemetry
 
-/// Takes one transaction from its arrival to its answer. Each attempt reads the keys, performs the requests on an
-/// overlay, and commits the result on the condition that what was read still holds.
+/// Takes one transaction from its arrival to its answer. One that writes is first offered to the leader of its keys.
+/// Otherwise each attempt reads the keys, performs the requests on an overlay at this node, and commits the result on
+/// the condition that what was read still holds.
 ///
 /// After a conflict it begins anew. The second attempt takes its turn among this loop's transactions, and from the
 /// third on the homes hold the keys for it, first come first served, so that none is overtaken for ever. A short one
@@ -37,10 +38,9 @@ final class TransactionRun {
     var slices = 0
     private var isBeginningAttempt = false
     private var isAttemptDue = false
+    private(set) var wasOffered = false
     /// The loop's convoys, or nil once the transaction has to run alone.
     var convoys: Convoys?
-    /// The transactions of its connection that travel behind it in a convoy.
-    private(set) var riders: [TransactionBody] = []
     /// The keys that its last attempt has used, and those that a convoy could not peek at.
     var usedKeys: [CacheKey] = []
     var unpeeked: [CacheKey] = []
@@ -70,14 +70,8 @@ final class TransactionRun {
 
     deinit { if reservation.bytes > 0 { giveUpRoom() } }
 
-    /// - Parameter mayMove: Whether it goes on at another loop if that has the convoys of its keys.
-    func begin(mayMove: Bool = true) {
-        survey(
-            from: 0,
-            TransactionPlan.Survey(body.transaction.checks, encryption: service.encryption),
-            mayMove: mayMove
-        )
-    }
+    /// - Parameter hasMoved: Whether it has come from another loop, because this one has the convoys of its keys.
+    func begin(hasMoved: Bool = false) { findPrograms(hasMoved: hasMoved) }
 
     private var host: ScriptHost? { body.host }
 
@@ -89,10 +83,11 @@ final class TransactionRun {
             return service.turns.take { [found = copy found] in self.survey(from: last, found) }
         }
         body.plan = TransactionPlan(found, body.transaction)
-        guard body.plan.named.count <= service.port.maxTransactionKeys || body.transaction.isPipelined else {
+        guard body.plan.named.count <= service.port.maxTransactionKeys else {
             return answer(.failed(.tooLargeTransaction))
         }
-        if let host, !host.needsVersions,
+        let onlyReads = !body.programs.isEmpty && body.programs.allSatisfy { (try? $0?.get())?.isReadOnly == true }
+        if let host, !host.needsVersions, !onlyReads,
             body.plan.suitsConvoy(body.transaction, isLogged: { service.port.isLogged($0) })
         {
             if mayMove, let router = service.router, case let loop = router.loop(for: body.plan.named),
@@ -102,26 +97,57 @@ final class TransactionRun {
             }
             convoys = host.loop.convoys
         }
-        if first > 0 { service.turns.take { self.findPrograms() } } else { findPrograms() }
+        if first > 0 { service.turns.take(attempt) } else { attempt() }
     }
 
     /// - Parameter counted: The programs whose memory is in `programBytes`.
-    private func findPrograms(counted: Set<String> = []) {
-        guard let host else { return attempt() }
+    private func findPrograms(hasMoved: Bool, counted: Set<String> = []) {
+        guard let host, !body.programs.isEmpty || body.transaction.hasScripts else {
+            return chooseWay(hasMoved: hasMoved)
+        }
         host.store.programs(for: body.transaction.requests[body.programs.count...], on: service.loop) { [self] found in
             if body.programs.isEmpty { body.programs = found } else { body.programs += found }
-            guard body.programs.count < body.transaction.requests.count else {
-                if body.programs.allSatisfy({ (try? $0?.get())?.isReadOnly == true }) { convoys = nil }
-                if convoys != nil { riders = body.riders(service) }
-                return attempt()
-            }
+            guard body.programs.count < body.transaction.requests.count else { return chooseWay(hasMoved: hasMoved) }
             var counted = counted
             for case .success(let program)? in found where counted.insert(program.sha).inserted {
                 programBytes += program.byteCount
             }
             do throws(Problem) { try prepareToWait(keeping: 0) } catch { return answer(.failed(error)) }
-            service.turns.take { [counted] in self.findPrograms(counted: counted) }
+            service.turns.take { [counted] in self.findPrograms(hasMoved: hasMoved, counted: counted) }
         }
+    }
+
+    private func chooseWay(hasMoved: Bool) {
+        wasOffered = hasMoved
+        if !beginAtLeader(hasWritten: false) { runAtOwnNode(mayMove: !hasMoved) }
+    }
+
+    /// Returns false, and does nothing, unless the transaction is offered to its leader, which happens once at most.
+    func beginAtLeader(hasWritten: Bool) -> Bool {
+        guard !wasOffered else { return false }
+        wasOffered = true
+        let isSent = LeaderAttempt.begin(body, by: service, hasWritten: hasWritten) { [self] result in
+            guard let result else { return hasWritten ? attempt() : runAtOwnNode(mayMove: true) }
+            if case .transacted(let done) = result, !done.hasWritten, done.shown.count <= ConvoyLimits.memberKeys,
+                result.weight <= RequestBudget.unit, let script = body.script
+            {
+                host?.store.note(script, onlyReads: true)
+            }
+            answer(result)
+        }
+        if !isSent { wasOffered = hasWritten }
+        return isSent
+    }
+
+    /// - Parameter mayMove: Whether it goes on at another loop if that has the convoys of its keys.
+    private func runAtOwnNode(mayMove: Bool) {
+        guard body.transaction.lonePops.isEmpty else { return answer(.failed(.busy("no leader has run the pipeline"))) }
+        body.work = 0
+        survey(
+            from: 0,
+            TransactionPlan.Survey(body.transaction.checks, encryption: service.encryption),
+            mayMove: mayMove
+        )
     }
 
     // MARK: Attempts
@@ -142,7 +168,7 @@ final class TransactionRun {
         attempts += 1
         body.restart()
         guard !joinConvoy() else { return }
-        guard !body.transaction.isPipelined else { return completion(.convoyed([])) }
+
         guard attempts > 1 else { return LoneAttempt(of: self).begin() }
         let keys = (body.plan.named + usedKeys).distinct.prefix(service.port.maxTransactionKeys)
         // A long attempt is too costly to be lost once more.
@@ -265,9 +291,7 @@ final class TransactionRun {
     private func ticket(for convoys: Convoys) -> ConvoyTicket {
         var keys = convoys.expectedKeys(of: body)
         let hasGuesses = attempts == 1 && keys.count > body.plan.named.count
-        if attempts > 1 || !riders.isEmpty {
-            keys = (keys + usedKeys + unpeeked + riders.flatMap(convoys.expectedKeys)).distinct
-        }
+        if attempts > 1 { keys = (keys + usedKeys + unpeeked).distinct }
         var ticket = ConvoyTicket(
             member: convoys.nextMember(),
             keys: keys,
@@ -275,14 +299,10 @@ final class TransactionRun {
             timeout: service.timeout,
             attempt: attempts
         )
-        ticket.size = 1 + riders.count
+
         ticket.hasGuesses = hasGuesses
         ticket.hasChecks = !body.transaction.checks.isEmpty
-        ticket.needsValues = !body.plan.isForwarded || riders.contains { !$0.plan.isForwarded }
-        // Only an overlay knows the size of the values before it is too late to refuse them.
-        if riders.reduce(body.plan.returnedValues, { $0 + $1.plan.returnedValues }) > TransactionPlan.forwardedValues {
-            ticket.needsValues = true
-        }
+        ticket.needsValues = !body.plan.isForwarded
         // An old peek would not show that a watched key has come and gone.
         ticket.heldKeys = body.transaction.checks.map { $0.key } + unpeeked
         for key in keys where !service.port.suitsPeek(key) { ticket.heldKeys.append(key) }

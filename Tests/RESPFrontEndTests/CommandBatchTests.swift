@@ -11,7 +11,7 @@ import Testing
 @testable import SynclineServices
 
 @Suite("The commits that a connection's pipelined commands share")
-struct RiderTests {
+struct CommandBatchTests {
     /// The script uses a key that it does not declare, so only the connection can keep the order.
     private static func append(_ text: String, then rest: String = "") -> String {
         "EVAL local\tn=redis.call('append','log',ARGV[1]);\(rest)return(n) 1 \(text) \(text)"
@@ -32,15 +32,16 @@ struct RiderTests {
         String(decoding: talk.cache.entries[CacheKey("log")]?.value ?? [], as: UTF8.self)
     }
 
-    @Test("they share commits in their order, as many as a convoy takes")
+    @Test("they share commits in their order, as many as a batch takes")
     func shared() throws {
         let talk = try CacheTalk()
         let heard = try pipeline(Array(repeating: Self.append("a"), count: 200), on: talk)
-        #expect(heard == (1...200).map { ":\($0)/" }.joined() && talk.cache.commits.count == 3)
+        #expect(heard == (1...200).map { ":\($0)/" }.joined())
+        #expect(talk.cache.commits.count { $0.steps.contains(where: \.isWrite) } == 1)
     }
 
     @Test(
-        "nothing overtakes one that cannot stay in the convoy",
+        "nothing overtakes one that cannot join the batch",
         arguments: [
             append("c", then: "redis.call('dbsize');"), append("c", then: "for\ti=1,50000\tdo\tend;"), "APPEND log c",
             "MULTI|APPEND log c|PING|EXEC", "WATCH log|MULTI|APPEND log c|EXEC", "MULTI|APPEND log c|EXEC",
@@ -100,14 +101,32 @@ struct RiderTests {
         #expect(try talk.heard().hasPrefix("*1/:1/+OK/+QUEUED/*1/:2/"))
     }
 
-    @Test("those that return more values than a home may are read at the node", arguments: [2, 12])
-    func returnedValues(count: Int) throws {
+    // MARK: Plain commands
+
+    @Test("no command starts beside one on another key", arguments: ["GET counter", "LPOP jobs", "HGET user name"])
+    func overtaking(second: String) throws {
         let talk = try CacheTalk()
-        _ = try pipeline(Array(repeating: "MULTI|INCR a|GET a|EXEC", count: count), on: talk)
-        #expect(talk.cache.calls == (count == 2 ? ["commit a"] : ["turn a", "commit a"]))
+        talk.cache.holds = true
+        try talk.say("SET lock 1 NX|" + second)
+        #expect(talk.cache.calls.count == 1 && talk.cache.calls[0].hasPrefix("write"))
+        talk.cache.complete()
+        talk.world.loop.run()
+        #expect(talk.cache.calls.count == 2)
     }
 
-    // MARK: Plain commands
+    @Test("reads that miss are fetched side by side, and answered in their order", arguments: ["GET", "STRLEN"])
+    func prefetch(command: String) throws {
+        let talk = try CacheTalk()
+        talk.cache.holds = true
+        try talk.say(words: command, "a")
+        for key in ["b", "c"] { try talk.say(words: command, key) }
+        #expect(talk.cache.held.map(\.text).prefix(2) == ["read a", "read b"])
+        talk.cache.complete(1)
+        talk.cache.store(CacheKey("b"), [49])
+        talk.cache.hasHits = true
+        talk.cache.completeAll()
+        #expect(try talk.heard() == (command == "GET" ? "$-1/$1/1/$-1/" : ":0/:1/:0/"))
+    }
 
     /// Returns the number of times that the commands wait for a commit, and their answers.
     private func rounds(of commands: String, on talk: CacheTalk) throws -> (count: Int, heard: String) {
@@ -135,20 +154,19 @@ struct RiderTests {
     func plain(pattern: String, isStrict: Bool) throws {
         let commands = Self.repeated(pattern, times: 40)
         var configuration = RESPServerConfiguration()
-        configuration.isPipelineStrict = isStrict
+        configuration.pipelineOrder = isStrict ? .strict : .redis
         let talk = try CacheTalk(CacheWorld(configuration))
         let (count, heard) = try rounds(of: commands, on: talk)
         let alone = try CacheTalk()
         #expect(try heard == commands.split(separator: "|").map { try alone.say(String($0)) }.joined())
         #expect(talk.cache.entries.mapValues(\.value) == alone.cache.entries.mapValues(\.value))
-        #expect(isStrict && pattern.contains("PUBLISH") ? count == 40 : count <= 4)
+        #expect(count == 1)
     }
 
     @Test(
-        "what would save few commits, or lose a guarantee, goes its own way",
+        "what would lose a guarantee goes its own way",
         arguments: [
-            ("RPUSH a% 1", 8), ("RPUSH a% 1|SET b% 1|SET c% 1|SET d% 1", 7), ("RPUSH a% 1|LPOP b%", 20),
-            ("RPUSH a% 1|PUBLISH news 1", 20), ("RPUSH a% 1|SET b% 1 LOCK l TOKEN 1", 20),
+            ("RPUSH a% 1|LPOP b%", 20), ("RPUSH a% 1|SET b% 1 LOCK l TOKEN 1", 20),
             ("RPUSH a% 1|SET b% 1 DURABILITY local", 20),
         ]
     )
@@ -164,15 +182,17 @@ struct RiderTests {
 
     private static let pushes = repeated("RPUSH list% a", times: 20)
 
-    @Test("keys whose writes need no log stay out of convoys")
+    @Test("keys whose writes need no log stay out of batches")
     func unlogged() throws {
         let talk = try CacheTalk()
         talk.cache.isOwner = true
-        #expect(try rounds(of: Self.pushes, on: talk).heard == String(repeating: ":1/", count: 20))
+        #expect(
+            try rounds(of: Self.repeated("INCR n%", times: 20), on: talk) == (1, String(repeating: ":1/", count: 20))
+        )
         #expect(talk.cache.commits.isEmpty)
     }
 
-    @Test("after a refused commit each plain command gets its own answer, without another convoy")
+    @Test("after a refused commit each plain command gets its own answer, without another batch")
     func refused() throws {
         let talk = try CacheTalk()
         talk.cache.commitRefusal = .outOfMemory
@@ -195,7 +215,7 @@ struct RiderTests {
         talk.cache.commitFailure = .unknown(reason: "no answer")
         let heard = try rounds(of: "RPUSH a 1|RPUSH b 1|LLEN b|" + Self.pushes, on: talk).heard
         let codes = heard.split(separator: "/").map { $0.prefix { $0 != " " } }
-        #expect(codes == [":1", "-UNKNOWN", "-UNAVAILABLE"] + Array(repeating: "-UNKNOWN", count: 20))
-        #expect(talk.cache.entries.count == 1)
+        #expect(codes == ["-UNKNOWN", "-UNKNOWN", "-UNAVAILABLE"] + Array(repeating: "-UNKNOWN", count: 20))
+        #expect(talk.cache.commits.count == 1)
     }
 }

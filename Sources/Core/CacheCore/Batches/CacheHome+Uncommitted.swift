@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+
+/// The copies of one key that a request waits to see dropped or shared.
+struct PendingInvalidation: Sendable {
+    let key: CacheKey
+    let request: UInt64
+    var notices: Notices
+}
+
+/// Takes the requests that have run at the home through the log and to their release (`UncommittedKeys`).
+///
+/// While a key is uncommitted, batches, reads and plain writes go on with its newest value. All other work waits in the
+/// line's queue until the key is committed, and from then on keeps new batches away.
+extension CacheHome {
+    mutating func takesWriteSets(_ context: HomeContext) -> Bool {
+        context.takesWriteSets && !groupCommit.isRefused
+            && uncommitted.requestCount < configuration.maxGroups * weight
+    }
+
+    mutating func newest(_ key: CacheKey, _ context: HomeContext) -> CacheCurrent {
+        uncommitted.value(of: key) ?? context.store.current(key) ?? context.store.absent
+    }
+
+    /// Returns the version of the next write set. The entry that takes it cannot come earlier than its index says.
+    package mutating func nextVersion(_ context: HomeContext) -> CacheVersion {
+        max(
+            CacheVersion(index: context.nextIndex),
+            CacheVersion(index: lastVersion.index, minor: lastVersion.minor + 1)
+        )
+    }
+
+    /// Returns the request's number. The caller notes its keys, and then ends one wait of it.
+    /// - Parameter verdict: What is remembered instead of an entry if nothing has changed.
+    mutating func begin(
+        _ set: consuming WriteSet,
+        bytes: Int,
+        keys: Int,
+        answering answer: CacheNotice,
+        to sender: CacheMember,
+        unlogged verdict: @autoclosure () -> WriteVerdict
+    ) -> UInt64 {
+        let request = uncommitted.add(.init(id: set.id, sender: sender, answer: answer, writes: set.writes), keys: keys)
+        if set.writes.isEmpty, !verdicts.isFull {
+            verdicts.note(set.id, verdict())
+        } else {
+            lastVersion = max(lastVersion, set.version)
+            uncommitted.beginWait(of: request)
+            groupCommit.append(set, of: request, bytes: bytes)
+        }
+        return request
+    }
+
+    // MARK: Work on an uncommitted key
+
+    /// Returns false if the work has to wait until the key is committed.
+    mutating func proceedUncommitted(
+        _ work: HomeWork,
+        _ key: CacheKey,
+        _ line: inout DirectoryLine,
+        _ context: HomeContext,
+        _ effects: inout HomeEffects
+    ) -> Bool {
+        guard view.contains(work.from) else {
+            conclude(work)
+            return true
+        }
+        switch work.kind {
+        case .batch: reserve(&line, of: key, for: work, context, &effects)
+        case .write(let write): return join(write, from: work.from, key, &line, context, &effects)
+        case .read:
+            let current = newest(key, context)
+            guard !current.isExpired(context.stamp) else { return false }
+            var answer = HomeEffects()
+            grantRead(work, key, &line, current, mayOwn: false, context, &answer)
+            if PlantedBatchBug.uncommittedKeyRead.isPlanted { effects.send += answer.send }
+            uncommitted.delay(answer.send, behind: key)
+        case .put, .expire, .evict, .group, .prepared: return false
+        }
+        return true
+    }
+
+    /// Runs a write as a batch does, so that the two never take turns with a commit for each.
+    private mutating func join(
+        _ write: CacheWrite,
+        from sender: CacheMember,
+        _ key: CacheKey,
+        _ line: inout DirectoryLine,
+        _ context: HomeContext,
+        _ effects: inout HomeEffects
+    ) -> Bool {
+        guard write.data == nil, write.payload.token == 0, write.durability.isLogged, takesWriteSets(context) else {
+            return false
+        }
+        // Its sender may have given it up while it waited.
+        guard case .new = verdicts.lookup(write.id, floor: write.floor, from: sender) else { return true }
+        let before = newest(key, context)
+        let (admission, demand) = judge(write.payload, key, before, context)
+        guard admission == .taken else { return false }
+        admitted.add(demand.growth)
+        var run = OperationRun(before, nextVersion(context), context.stamp, wantsCauses: true)
+        let (earlier, last) = run.carryOut(write.payload)
+        let change = KeyChange(key: key, effect: run.effect, causes: run.causes)
+        let writes = change.effect.isChange ? [WriteSet.Write(change, after: before)] : []
+        let (answer, version) = (last.answer, last.version)
+        let grant = LineGrant(gid: 0, state: .invalid)
+        let request = begin(
+            WriteSet(
+                id: write.id,
+                floor: write.floor,
+                version: version,
+                writes: writes,
+                response: .written(answer, version, earlier: earlier)
+            ),
+            bytes: earlier.reduce((writes.first?.bytes ?? 0) + answer.valueBytes) { $0 + $1.answer.valueBytes },
+            keys: 1,
+            answering: .written(key, number: write.id.number, grant, answer, version, earlier: earlier, data: nil),
+            to: sender,
+            unlogged: .unchanged(answer, version, earlier: earlier)
+        )
+        dismissHolders(of: &line, after: change, by: request, context, &effects)
+        uncommitted.use(key, by: request, leaving: change.effect.outcome(at: version))
+        uncommitted.endWait(of: request)
+        statistics.joinedWrites += 1
+        return true
+    }
+
+    // MARK: Invalidations
+
+    /// Tells the holders of a changed key to drop their copies. The owner of a key that was only read has to share it,
+    /// because it reads its old value until it has the answer to its last write.
+    ///
+    /// The directory forgets them at once, since whatever follows on the key waits for this request.
+    mutating func dismissHolders(
+        of line: inout DirectoryLine,
+        after change: KeyChange,
+        by request: UInt64,
+        _ context: HomeContext,
+        _ effects: inout HomeEffects
+    ) {
+        forgetRemoved(&line)
+        guard let first = line.holders.first?.member, change.effect.isChange || line.isExclusive else { return }
+        let (key, gid, targets) = (change.key, takeGid(), line.holders.map(\.member))
+        let version = line.isExclusive ? newest(key, context).version : .zero
+        let notice: CacheNotice
+        if change.effect.isChange {
+            notice = dismissal(line, key, gid, version, count: targets.count)
+            line.holders = []
+        } else {
+            notice = .recall(key, gid: gid, toShared: true, version)
+            statistics.recalls += 1
+            history.noteShared(key.hash)
+            line.hold(first, gid)
+        }
+        line.isExclusive = false
+        for target in targets { effects.send.append((target, notice)) }
+        guard !PlantedBatchBug.invalidationsUnawaited.isPlanted else { return }
+        let resendAt = context.now + configuration.resendInterval
+        let notices = Notices(targets: targets, notice: notice, since: context.now, resendAt: resendAt)
+        invalidations[gid] = PendingInvalidation(key: key, request: request, notices: notices)
+        uncommitted.beginWait(of: request)
+    }
+
+    /// Returns false if no request waits for an acknowledgement of this number.
+    mutating func acknowledge(
+        invalidation gid: UInt64,
+        from member: CacheMember,
+        isKept: Bool,
+        _ context: HomeContext,
+        _ effects: inout HomeEffects
+    ) -> Bool {
+        guard var pending = invalidations[gid], let place = pending.notices.targets.firstIndex(of: member) else {
+            return false
+        }
+        statistics.acknowledged += 1
+        pending.notices.targets.remove(at: place)
+        if !isKept, let line = directory.find(pending.key), directory[line].gid(of: member) == gid {
+            withLine(line) { $2.drop(member) }
+        }
+        update(pending, gid)
+        release(context, &effects)
+        return true
+    }
+
+    mutating func repeatInvalidations(_ context: HomeContext, _ effects: inout HomeEffects) {
+        for (gid, known) in invalidations {
+            var pending = known
+            remind(&pending.notices, context, &effects)
+            update(pending, gid)
+        }
+        release(context, &effects)
+    }
+
+    private mutating func update(_ pending: PendingInvalidation, _ gid: UInt64) {
+        invalidations[gid] = pending.notices.targets.isEmpty ? nil : pending
+        if pending.notices.targets.isEmpty { uncommitted.endWait(of: pending.request) }
+    }
+
+    // MARK: The log
+
+    /// Only one entry is offered at a time, so that none overtakes one that is refused.
+    mutating func proposeWriteSets(_ effects: inout HomeEffects) {
+        guard groupCommit.hasWaiting else { return }
+        effects.proposals.append(HomeProposal(id: nil, floor: 0, command: .effects(groupCommit.nextEntry)))
+    }
+
+    mutating func placed(writeSets count: Int, isTaken: Bool, _ effects: inout HomeEffects) {
+        guard isTaken else { return groupCommit.noteRefusal() }
+        for request in groupCommit.noteLogged(count: count) { uncommitted.noteLogged(request) }
+        proposeWriteSets(&effects)
+    }
+
+    mutating func applied(writeSets count: Int, _ context: HomeContext, _ effects: inout HomeEffects) {
+        for request in groupCommit.noteApplied(count: count) { uncommitted.endWait(of: request) }
+        release(context, &effects)
+    }
+
+    /// Answers all that waits for nothing any more. No line may be out of the directory.
+    mutating func release(_ context: HomeContext, _ effects: inout HomeEffects) {
+        guard uncommitted.hasReleased else { return }
+        var freed: [CacheKey] = []
+        let hasLines = !directory.isEmpty
+        while let request = uncommitted.takeReleased(freed: { if hasLines { freed.append($0) } }) {
+            if feeds.isWanted { feeds.tell(request.writes.compactMap(ChangedKey.init), into: &effects) }
+            effects.send.append((request.sender, request.answer))
+            effects.send += request.reads
+            for key in freed {
+                guard let place = directory.find(key), !directory[place].queue.isEmpty else { continue }
+                withLine(place) { $0.goOn($1, &$2, context, &effects) }
+            }
+            freed.clear()
+        }
+    }
+}
+
+extension ChangedKey {
+    init?(_ write: WriteSet.Write) {
+        guard write.change.effect.isChange else { return nil }
+        self.init(write.change.key, causes: write.change.causes ?? [])
+    }
+}

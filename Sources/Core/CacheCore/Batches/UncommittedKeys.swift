@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+
+/// The keys of the requests that a home has run and not yet answered, with their newest values. Later requests run on
+/// those values without waiting for the log, while the store has only what is committed.
+///
+/// A request is *released*, and only then answered, when
+///
+/// 1. its write set has been applied,
+/// 2. the nodes have dropped their copies of what it has changed, and
+/// 3. every earlier request that has used one of its keys has been released.
+///
+/// The third rule also holds between a reader and a later writer. Otherwise the writer's client could tell somebody to
+/// read a value that is older than one which the reader has seen. A key stays here until its last user is released.
+struct UncommittedKeys: Sendable {
+    private struct Use: KeyRecord {
+        /// The number of the latest request that has used the key.
+        var last: UInt64 = 0
+        /// It is nil while the key has only been read.
+        var value: CacheCurrent?
+
+        static var vacant: Use { Use() }
+    }
+
+    struct Request: Sendable {
+        let id: RequestID
+        var sender: CacheMember
+        let answer: CacheNotice
+        let writes: [WriteSet.Write]
+        /// Whether the log has taken its write set.
+        fileprivate var isLogged = false
+        /// The answers to the reads that have seen its keys.
+        fileprivate(set) var reads: [(to: CacheMember, notice: CacheNotice)] = []
+        fileprivate var places: [Slot] = []
+        /// The number of things that it waits for, and the requests that wait for it.
+        fileprivate var awaited = 1
+        fileprivate var dependents: [UInt64] = []
+
+        init(id: RequestID, sender: CacheMember, answer: CacheNotice, writes: [WriteSet.Write]) {
+            self.id = id
+            self.sender = sender
+            self.answer = answer
+            self.writes = writes
+        }
+    }
+
+    private var uses = KeyTable<Use>()
+    private var requests = OrderedMap<UInt64, Request>()
+    private var numbers = LookupTable<RequestID, UInt64>()
+    private var lastNumber: UInt64 = 0
+    private var released: ArraySlice<UInt64> = []
+
+    var requestCount: Int { requests.count }
+    var hasReleased: Bool { !released.isEmpty }
+    /// The writes that the log has taken, of which the subscribers have not been told.
+    var loggedWrites: [WriteSet.Write] { requests.flatMap { $0.value.isLogged ? $0.value.writes : [] } }
+
+    func contains(_ key: CacheKey) -> Bool { uses.find(key) != nil }
+
+    /// Returns nil if the store has the key's newest value.
+    func value(of key: CacheKey) -> CacheCurrent? { uses.find(key).flatMap { uses[$0].value } }
+
+    /// Returns whether the request has run. Its answer then goes to this sender, which may be a later incarnation.
+    mutating func hasRun(_ id: RequestID, for sender: CacheMember) -> Bool {
+        guard !requests.isEmpty, let number = numbers[id] else { return false }
+        requests.modify(number) { $0.sender = sender }
+        return true
+    }
+
+    // MARK: Requests
+
+    /// Returns the request's number. It waits for one thing, which is its entry or else the end of its own step.
+    mutating func add(_ request: consuming Request, keys: Int) -> UInt64 {
+        invariant(numbers[request.id] == nil, "a request has run twice")
+        lastNumber += 1
+        numbers[request.id] = lastNumber
+        request.places.reserveCapacity(keys)
+        requests[lastNumber] = consume request
+        return lastNumber
+    }
+
+    /// - Parameter value: What the request has made of the key, or nil if it has only read it.
+    mutating func use(_ key: CacheKey, by number: UInt64, leaving value: consuming CacheCurrent?) {
+        if case .none = value, PlantedBatchBug.readKeysForgotten.isPlanted, !contains(key) { return }
+        guard let place = uses.insertVacant(key) ?? uses.find(key) else { invariantFailure("a key has no place") }
+        let earlier = exchange(&uses[place].last, with: number)
+        invariant(earlier < number, "a request has used a key twice")
+        if case .some = value { uses[place].value = value }
+        var waits = false
+        if earlier != 0, !PlantedBatchBug.dependenciesIgnored.isPlanted {
+            requests.modify(earlier) {
+                waits = $0.dependents.last != number
+                if waits { $0.dependents.append(number) }
+            }
+        }
+        requests.modify(number) {
+            $0.places.append(place)
+            if waits { $0.awaited += 1 }
+        }
+    }
+
+    /// Keeps the answer to a read until all that it has seen is released.
+    mutating func delay(_ notices: [(to: CacheMember, notice: CacheNotice)], behind key: CacheKey) {
+        guard let place = uses.find(key) else { invariantFailure("a committed key has delayed a read") }
+        requests.modify(uses[place].last) { $0.reads += notices }
+    }
+
+    mutating func noteLogged(_ number: UInt64) { requests.modify(number) { $0.isLogged = true } }
+
+    mutating func beginWait(of number: UInt64) { requests.modify(number) { $0.awaited += 1 } }
+
+    mutating func endWait(of number: UInt64) {
+        let left = requests.modify(number) {
+            $0.awaited -= 1
+            return $0.awaited
+        }
+        invariant(left ?? -1 >= 0, "a request has waited after its release")
+        if left == 0 { released.append(number) }
+    }
+
+    /// Returns the next request that may be answered. `freed` is shown the keys that nobody uses any more.
+    mutating func takeReleased(freed: (CacheKey) -> Void) -> Request? {
+        guard let number = released.popFirst(), let request = requests.removeValue(forKey: number) else { return nil }
+        if released.isEmpty { released = [] }
+        _ = numbers.removeValue(forKey: request.id)
+        for place in request.places where uses[place].last == number {
+            freed(uses.key(place))
+            uses.remove(place)
+        }
+        for dependent in request.dependents { endWait(of: dependent) }
+        return request
+    }
+}

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclinePlacementCore
+import SynclinePorts
+import SynclinePrimitives
+import SynclineReplica
+import SynclineStorage
+import SynclineTelemetry
+
+/// One loop's batches: those that it has sent and that have no answer, and those that its leaders are to run.
+///
+/// A batch whose leader is on the same loop is never encoded, and its results stay with its sender. They count only if
+/// a leader says that the batch has run with an empty answer, which then was its last run on this loop.
+final class LoopBatches {
+    private struct Open {
+        enum Form {
+            case commands(any Batch)
+            /// It has come from another loop of this node.
+            case encoded([UInt8])
+        }
+
+        let form: Form
+        let completion: (BatchResult) -> Void
+    }
+
+    private unowned let loop: ShardLoop
+    private var open = SlotTable<Open>()
+    private lazy var runner: BatchRunner? = loop.context.makeBatchRunner(loop.loop)
+
+    init(loop: ShardLoop) { self.loop = loop }
+
+    /// Drops the closures that hold the loop.
+    func dismantle() {
+        open = SlotTable()
+        runner = nil
+    }
+
+    // MARK: Sending
+
+    func submit(_ batch: any Batch, to shard: ShardID, until deadline: Instant, _ end: @escaping (BatchResult) -> Void)
+    {
+        let token = open.insert(Open(form: .commands(batch), completion: end))
+        let (own, owner) = (loop, loop.cache.owner(shard))
+        guard owner !== own else { return begin(token, shard, deadline, hasPops: batch.hasPops) }
+        own.handOver(to: owner) { [body = batch.encoded(), hasPops = batch.hasPops] owner in
+            let relayed = Open(form: .encoded(body)) { result in
+                owner.handOver(to: own) { $0.cache.batches.end(token, result) }
+            }
+            owner.cache.batches.begin(owner.cache.batches.open.insert(relayed), shard, deadline, hasPops: hasPops)
+        }
+    }
+
+    private func begin(_ token: UInt64, _ shard: ShardID, _ deadline: Instant, hasPops: Bool) {
+        let now = loop.clock.now()
+        loop.cache.step(loop.cache.cache.stripes[Int(shard.rawValue)]) {
+            $0.submitBatch(token: token, deadline: deadline, hasPops: hasPops, now: now, into: &$1)
+        }
+    }
+
+    /// Gives the requestor's message its body.
+    func filled(_ message: CacheBatch, for home: NodeID) -> CacheBatch {
+        guard !message.isInquiry else { return CacheBatch(id: message.id, floor: message.floor, isInquiry: true) }
+        return switch open[message.token]?.form {
+        case .commands(let batch) where home != loop.context.node:
+            CacheBatch(id: message.id, floor: message.floor, body: batch.encoded())
+        case .encoded(let body): CacheBatch(id: message.id, floor: message.floor, body: body)
+        case .commands, nil: message
+        }
+    }
+
+    func end(_ token: UInt64, _ result: BatchResult) {
+        if case .late = result { open[token]?.completion(result) } else { open.remove(token)?.completion(result) }
+    }
+
+    // MARK: Running
+
+    /// Runs the batches that wait for the replica. Those that are left at `end` wait for the next turn.
+    func run(at hosted: HostedReplica, now: Instant, until end: Instant) {
+        loop.tellRoom(to: hosted)
+        let keys = Keys(of: hosted, now: now)
+        while let batch = hosted.replica.nextBatch(now: now, into: &hosted.gathered) {
+            let outcome = loop.context.seals.lacksPrefix ? nil : run(batch, on: keys)
+            hosted.replica.finishBatch(outcome, now: now, into: &hosted.gathered)
+            if loop.clock.now() >= end { break }
+        }
+    }
+
+    private func run(_ batch: CacheBatch, on keys: Keys) -> BatchOutcome? {
+        guard batch.body.isEmpty else { return runner?(batch.body, keys) }
+        guard case .commands(let commands) = open[batch.token]?.form else { return nil }
+        return commands.run(on: keys)
+    }
+
+    private final class Keys: LeaderKeys {
+        private let hosted: HostedReplica
+        private let now: Instant
+
+        init(of hosted: HostedReplica, now: Instant) {
+            self.hosted = hosted
+            self.now = now
+        }
+
+        func value(of key: CacheKey) -> LineData? { hosted.replica.value(forBatch: key, now: now) }
+
+        var version: CacheVersion { hosted.replica.versionOfBatch(now: now) }
+    }
+}
+
+extension LoopCache {
+    func shardForBatch(of keys: @autoclosure () -> [CacheKey]) -> ShardID? {
+        guard loop.map.isUpgraded, loop.backingStore == nil, !loop.context.seals.lacksPrefix else { return nil }
+        if let shard = routes.onlyShard, cache.rules.areAllLogged { return shard }
+        // A transaction of one key keeps that key's durability, which a batch would raise.
+        let named = keys()
+        guard let shard = routes.onlyShard ?? named.first.map({ layout.shard(of: $0.hash) }) else { return nil }
+        return named.allSatisfy { isLogged($0) && layout.shard(of: $0.hash) == shard } ? shard : nil
+    }
+
+    func submit(_ batch: any Batch, to shard: ShardID, timeout: Interval, completion: @escaping (BatchResult) -> Void) {
+        counts.writes += 1
+        let begun = clock.now()
+        batches.submit(batch, to: shard, until: begun + timeout) { [self] result in
+            loop.context.metrics.cache.writeTime.observe(clock.now().since(begun).nanoseconds)
+            completion(result)
+        }
+    }
+}
