@@ -21,6 +21,7 @@ struct BatchHome {
     private var log: [CacheCommand] = []
     private var applied = 0
     private var steps: [UInt64: Steps] = [:]
+    private var listings: [UInt64] = []
     private var asked: [(member: CacheMember, key: CacheKey, gid: UInt64)] = []
     private var output: [String] = []
 
@@ -60,13 +61,25 @@ struct BatchHome {
         request(.batch(CacheBatch(id: RequestID(origin: 1, number: number), floor: 1, isInquiry: isInquiry)))
     }
 
-    mutating func write(_ number: UInt64, _ key: String, _ operation: CacheOperation, token: UInt64 = 0) {
+    /// Its answer begins with the number of keys that a page has, and that which is counted.
+    mutating func listing(_ number: UInt64, then operations: Steps = []) {
+        listings.append(number)
+        batch(number, operations)
+    }
+
+    mutating func write(
+        _ number: UInt64,
+        _ key: String,
+        _ operation: CacheOperation,
+        token: UInt64 = 0,
+        durability: CacheDurability = .replicated
+    ) {
         let id = RequestID(origin: 1, number: number)
         let write = CacheWrite(
             id: id,
             floor: 1,
             operation: operation,
-            durability: .replicated,
+            durability: durability,
             held: .nothing,
             token: token
         )
@@ -75,6 +88,10 @@ struct BatchHome {
 
     mutating func request(_ request: HomeRequest, from node: Int = 1) {
         step { $0.receive(Self.members[node - 1], request, $1, into: &$2) }
+    }
+
+    mutating func synchronise() {
+        for member in Self.members { request(.synchronised(view: home.view), from: Int(member.node.rawValue)) }
     }
 
     mutating func acknowledge() {
@@ -108,21 +125,29 @@ struct BatchHome {
         var effects = HomeEffects()
         body(&home, context, &effects)
         while let batch = home.nextBatch(context, into: &effects) {
-            let outcome = run(steps[batch.id.number] ?? [])
+            let outcome = run(steps[batch.id.number] ?? [], lists: listings.contains(batch.id.number))
             home.finishBatch(outcome, in: .system, keepsHistory: false, context, into: &effects)
         }
         while !effects.proposals.isEmpty {
             let proposal = effects.proposals.removeFirst()
+            if home.defers(proposal) { continue }
             if !refusesEntries { log.append(proposal.command) }
             home.placed(proposal, at: refusesEntries ? nil : UInt64(log.count), context, into: &effects)
         }
         for (member, notice) in effects.send { note(notice, to: member) }
+        for (member, request) in effects.resumed { step { $0.receive(member, request, $1, into: &$2) } }
     }
 
-    private mutating func run(_ operations: Steps) -> BatchOutcome? {
+    private mutating func run(_ operations: Steps, lists: Bool) -> BatchOutcome? {
         runs += 1
         var drafts = OrderedMap<CacheKey, KeyDraft>()
         var counts: [UInt8] = []
+        if lists {
+            guard let page = home.scan((0, 1), from: 0, count: 100, in: .zero, only: nil, context),
+                let count = home.count(in: .zero, context)
+            else { return nil }
+            counts = [UInt8(page.keys.count), UInt8(count)]
+        }
         for (name, operation) in operations {
             let key = CacheKey(name)
             if drafts[key] == nil {

@@ -34,13 +34,15 @@ struct GuestBatchTests {
             "RPUSH l 1 2 3|LMOVE l m LEFT RIGHT|LPOP l|LRANGE l 0 -1|SADD s 1 2|SADD t 2|SINTERSTORE u s t",
             "PFADD p 1 2|PFADD q 3|PFMERGE r p q|PFCOUNT r|DEL r",
             "SET a 1|PUBLISH news 1|MULTI|INCR a|LPUSH a 1|EXEC",
+            "MULTI|SET a 1|KEYS *|DBSIZE|SCAN 0 MATCH a TYPE string|DEL a|KEYS a|EXEC",
             "SET a 1|EVAL return{redis.call('incr',KEYS[1]),ARGV[1],{err='no'}} 1 a x",
         ]
     )
     func answers(commands: String) throws {
         let (talk, alone) = (try CacheTalk(), try CacheTalk())
         lead(talk.world)
-        let expected = try commands.split(separator: "|").map { try alone.say(String($0)) }.joined()
+        let expected = try commands.split(separator: "|").map { try alone.say(String($0)) + alone.heardLater() }
+            .joined()
         #expect(try talk.say(commands) + talk.heardLater() == expected)
         #expect(talk.cache.calls == ["batch"])
     }
@@ -52,6 +54,38 @@ struct GuestBatchTests {
         lead(world)
         let heard = try talk.say("EVAL redis.call('set','a',1);redis.call('set','b',1) 1 a") + talk.heardLater()
         #expect(heard.contains("NOPERM") && talk.cache.calls.first == "batch")
+    }
+
+    @Test("a listing shows the caller's keys as they are at its place, at the leader or not", arguments: [true, false])
+    func listings(atLeader: Bool) throws {
+        let world = try CacheWorld(
+            principals: Principal("ada", ["read,write cache:a*", "write cache:b", "read node:*"])
+        )
+        let talk = try world.talk(as: "ada")
+        try talk.say("SET a1 1|SET a2 1|SET b 1")
+        if atLeader { lead(world) }
+        _ = try talk.say("MULTI|KEYS *|DEL a1|SET a2 2|SET a3 3|SET a4 4|KEYS *|SCAN 0|DBSIZE|DEL a2 a3 a4|DBSIZE")
+        let names = "*3/$2/a2/$2/a3/$2/a4/"
+        let expected = "*10/*2/$2/a1/$2/a2/:1/+OK/+OK/+OK/\(names)*2/$1/0/\(names):4/:3/:1/"
+        #expect(try talk.say("EXEC") + talk.heardLater() == expected)
+        #expect(talk.cache.calls.contains("count") != atLeader)
+    }
+
+    @Test(
+        "a pop of several keys chooses its key at the leader",
+        arguments: [("LMPOP 2 a b LEFT", "*2/$1/a/*1/$1/1/"), ("BLPOP a b 0", "*2/$1/a/$1/1/")]
+    )
+    func pops(command: String, reply: String) throws {
+        let talk = try CacheTalk()
+        let other = try CacheTalk(talk.world)
+        try talk.say("RPUSH b 2")
+        lead(talk.world)
+        let leader = talk.cache.leader
+        talk.cache.leader = { batch in
+            _ = try? other.say("RPUSH a 1")
+            return leader?(batch) ?? []
+        }
+        #expect(try talk.say(command) + talk.heardLater() == reply)
     }
 
     @Test("what pops have taken is put back if their outcome comes after the client was told that it is unknown")

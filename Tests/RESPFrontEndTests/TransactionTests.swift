@@ -65,13 +65,13 @@ struct TransactionTests {
     func inOrder() throws {
         let talk = try CacheTalk()
         talk.cache.holds = true
-        #expect(try talk.say("INCR a|MULTI|INCR a|DBSIZE|EXEC|INCR b") == "")
+        #expect(try talk.say("INCR a") + talk.say("MULTI|INCR a|DBSIZE|EXEC|INCR b") == "")
         for (call, heard) in [
-            ("write a", ":1/" + opening(2)), ("commit a", ""), ("count", "*2/:2/:1/"), ("write b", ":1/"),
+            ("write a", ":1/" + opening(2)), ("snapshot a b", ""), ("count", ""), ("commit a b", "*2/:2/:1/:1/"),
         ] {
-            #expect(talk.cache.held.map(\.text) == [call])
+            try #require(talk.cache.held.map(\.text) == [call])
             talk.cache.complete()
-            #expect(try talk.heard() == heard)
+            #expect(try talk.heardLater() == heard)
         }
     }
 
@@ -195,6 +195,21 @@ struct TransactionTests {
         #expect(try second.say(set + "|DISCARD").hasPrefix("+OK/-BUSY"))
         try first.close()
         #expect(try second.say(set) == opening(1))
+    }
+
+    @Test("many small commands count by the memory that they take, and are refused for good")
+    func smallCommands() throws {
+        var configuration = RESPServerConfiguration()
+        configuration.budget = RequestBudget(bytes: 1 << 20)
+        let talk = try CacheTalk(CacheWorld(configuration))
+        let queued = try talk.say("MULTI|\(String(repeating: "HINCRBY h f 1|", count: 3_000))EXEC") + talk.heardLater()
+        #expect(queued.contains("-LIMIT the transaction needs more") && queued.contains("-EXECABORT"))
+        let script = "for n = 1, 6000 do redis.call('HINCRBY', 'h', n, 1) end"
+        #expect(try (talk.say(words: "EVAL", script, "0") + talk.heardLater()).hasPrefix("-LIMIT"))
+        // These fit as they are queued, and must not wait for their own room when they run.
+        let keys = (0..<1_400).map { "HSET h\($0) f 1|" }.joined()
+        #expect(try (talk.say("MULTI|\(keys)EXEC") + talk.heardLater()).contains("QUEUED/-LIMIT the request needs"))
+        #expect(talk.cache.commits.isEmpty && configuration.budget.used == 0)
     }
 
     @Test("each queued command is judged by the login before its MULTI, and all again at EXEC")

@@ -122,6 +122,9 @@ struct SearchPlan: CustomTestStringConvertible {
             seeds: 24,
             reaches: [.batchRan, .batchesShared, .writeJoined, .pipelineShared, .commitKeysHeld]
         ),
+        Self("listings", seeds: 12, reaches: [.keysListed, .writeJoined]),
+        Self("flushes", seeds: 8, reaches: [.flushedAtOnce, .commitDecided]),
+        Self("no-lines", seeds: 8, reaches: [.commitDecided]),
         Self("readers", reaches: [.shareConfirmed]),
         Self("io-threads", reaches: [.cacheWritten, .waitGranted]),
         Self("application", reaches: [.lockTaken, .orderReceived]),

@@ -11,6 +11,11 @@ package protocol KeySource: AnyObject {
 package protocol LeaderKeys: KeySource {
     /// The version that the batch's changes will have.
     var version: CacheVersion { get }
+
+    /// These three answer for the whole cluster. They return nil if they cannot, and the transaction is then undone.
+    func count(in database: CacheDatabase) -> Int?
+    func keys(in database: CacheDatabase) -> [CacheKey]?
+    func page(from cursor: UInt64, count: Int, in database: CacheDatabase, only type: KeyType?) -> CachePage?
 }
 
 /// Commands that are to run at the leader of their keys. They may run several times, and only the last run counts.

@@ -111,7 +111,7 @@ def test_scripts_keep_within_a_quarter_of_the_memory():
         start_small(cluster, 96)
         client = cluster[0].resp()
         script = "local text, rows = ('x'):rep(1e6), {} for i = 1, ARGV[1] do rows[i] = i .. text end return #rows"
-        assert client("EVAL", script, 0, 60).startswith(f"TOOLARGE the request needs more than the {24 << 20} bytes")
+        assert client("EVAL", script, 0, 60).startswith(f"LIMIT the request needs more than the {24 << 20} bytes")
         same(client("EVAL", script, 0, 2), 2)
         cluster[0].stop()
 

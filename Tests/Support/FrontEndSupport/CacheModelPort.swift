@@ -390,4 +390,14 @@ extension CacheModelPort: LeaderKeys {
     var version: CacheVersion { CacheVersion(index: index + 1) }
 
     func value(of key: CacheKey) -> LineData? { data(key) }
+
+    func count(in database: CacheDatabase) -> Int? { keys(in: database)?.count }
+
+    func keys(in database: CacheDatabase) -> [CacheKey]? {
+        entries.keys.filter { $0.database == database && current($0) != nil }.sorted()
+    }
+
+    func page(from cursor: UInt64, count: Int, in database: CacheDatabase, only type: KeyType?) -> CachePage? {
+        keys(in: database).map { CachePage(keys: $0, next: 0) }
+    }
 }

@@ -15,11 +15,13 @@ struct BatchQueue: Sendable {
         fileprivate(set) var reserved: CacheKey?
     }
 
-    /// Why the running batch cannot have a key.
+    /// Why the running batch cannot go on.
     enum Obstacle: Sendable {
         case taken(CacheKey)
         /// The key is another shard's, or is about to be.
         case elsewhere
+        /// It lists keys, and has to wait at the `ListingBarrier`.
+        case unsettled
     }
 
     /// A batch that has waited so often holds its keys instead, which nothing can overtake.
@@ -30,6 +32,7 @@ struct BatchQueue: Sendable {
     /// What the running batch has met.
     var obstacle: Obstacle?
     var lapsedKeys: [CacheKey] = []
+    var hasListed = false
 
     var count: Int { members.count }
     var hasRunnable: Bool { !runnable.isEmpty }
@@ -53,6 +56,7 @@ struct BatchQueue: Sendable {
         }
         if runnable.isEmpty { runnable = [] }
         obstacle = nil
+        hasListed = false
         if !lapsedKeys.isEmpty { lapsedKeys = [] }
         return member
     }
@@ -64,6 +68,15 @@ struct BatchQueue: Sendable {
         member.reserved = nil
         members[member.batch.id] = member
     }
+
+    /// Keeps a batch until `wake`, however long that takes. Its node could not list the keys at one moment.
+    mutating func addWaitingToList(_ member: Member) {
+        var member = member
+        member.reserved = nil
+        members[member.batch.id] = member
+    }
+
+    mutating func wake(_ id: RequestID) { runnable.append(id) }
 
     /// Returns false if the batch no longer waits for the key.
     @discardableResult

@@ -90,6 +90,12 @@ package enum PlantedBatchBug: String, Plantable {
     case batchRunsAgain
     /// A batch uses a key that a transaction or a write has taken.
     case heldKeyUsed
+    /// A listing shows only what the store has.
+    case uncommittedKeysUnlisted
+    /// A batch lists while other entries are on their way through the log.
+    case listingUnsettled
+    /// Other entries enter the log before a batch that has listed is released.
+    case listingOvertaken
 }
 
 extension ByteReader {

@@ -106,7 +106,7 @@ extension CacheHome {
         // A key that is replaced without a look has not been asked for.
         if outcome?.keys.allSatisfy({ mayUse($0.key, in: shard) }) != true { outcome = nil }
         outcome?.settle(lapsed: batches.lapsedKeys, stamp: context.stamp)
-        let obstacle = batches.obstacle
+        let (obstacle, hasListed) = (batches.obstacle, batches.hasListed)
         let member = batches.removeFirst()
         let (batch, sender) = (member.batch, member.sender)
         if case .taken(let key) = obstacle, member.waits < BatchQueue.maxWaits {
@@ -115,7 +115,12 @@ extension CacheHome {
             accept(HomeWork(from: sender, kind: .batch(batch.id)), key, context, &effects)
             return advanceGroups(context, &effects)
         }
-        if let outcome, commit(outcome, of: member, keepsHistory: keepsHistory, context, &effects) {
+        if case .unsettled = obstacle {
+            batches.addWaitingToList(member)
+            barrier.enqueue(batch.id)
+        } else if let outcome,
+            commit(outcome, of: member, hasListed: hasListed, keepsHistory: keepsHistory, context, &effects)
+        {
             statistics.batches += 1
         } else {
             decline(batch, of: sender, &effects)
@@ -127,6 +132,7 @@ extension CacheHome {
     private mutating func commit(
         _ outcome: BatchOutcome,
         of member: BatchQueue.Member,
+        hasListed: Bool,
         keepsHistory: Bool,
         _ context: HomeContext,
         _ effects: inout HomeEffects
@@ -164,6 +170,10 @@ extension CacheHome {
             to: member.sender,
             unlogged: .ran(answer)
         )
+        if hasListed {
+            uncommitted.noteListing(by: request)
+            barrier.noteListing()
+        }
         for used in keys {
             if used.isUse, !used.change.effect.isChange { noteUse(KeyTag(used.key.hash), context) }
             if let place = directory.find(used.key), !directory[place].holders.isEmpty {
@@ -186,6 +196,7 @@ extension CacheHome {
     }
 
     private mutating func endRun(of member: BatchQueue.Member, _ context: HomeContext, _ effects: inout HomeEffects) {
+        barrier.noteRun(of: member.batch.id)
         if let key = member.reserved { free(key, context, &effects) }
         release(context, &effects)
         advanceGroups(context, &effects)

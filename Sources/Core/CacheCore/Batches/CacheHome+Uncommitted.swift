@@ -81,7 +81,7 @@ extension CacheHome {
     }
 
     /// Runs a write as a batch does, so that the two never take turns with a commit for each.
-    private mutating func join(
+    mutating func join(
         _ write: CacheWrite,
         from sender: CacheMember,
         _ key: CacheKey,

@@ -44,7 +44,6 @@ struct GroupCommit: Sendable {
         isRefused = false
         for one in waiting.prefix(count) { logged.append(one.request) }
         waiting.removeFirst(count)
-
         return logged.suffix(count)
     }
 

@@ -8,7 +8,7 @@ import SynclinePrimitives
 ///
 /// 1. its write set has been applied,
 /// 2. the nodes have dropped their copies of what it has changed, and
-/// 3. every earlier request that has used one of its keys has been released.
+/// 3. every earlier request that has used one of its keys has been released. A listing uses all keys.
 ///
 /// The third rule also holds between a reader and a later writer. Otherwise the writer's client could tell somebody to
 /// read a value that is older than one which the reader has seen. A key stays here until its last user is released.
@@ -49,8 +49,12 @@ struct UncommittedKeys: Sendable {
     private var numbers = LookupTable<RequestID, UInt64>()
     private var lastNumber: UInt64 = 0
     private var released: ArraySlice<UInt64> = []
+    /// The latest request that has listed keys, until it is released.
+    private var listing: UInt64?
 
     var requestCount: Int { requests.count }
+    var keyCount: Int { uses.count }
+    var hasListing: Bool { listing != nil }
     var hasReleased: Bool { !released.isEmpty }
     /// The writes that the log has taken, of which the subscribers have not been told.
     var loggedWrites: [WriteSet.Write] { requests.flatMap { $0.value.isLogged ? $0.value.writes : [] } }
@@ -59,6 +63,12 @@ struct UncommittedKeys: Sendable {
 
     /// Returns nil if the store has the key's newest value.
     func value(of key: CacheKey) -> CacheCurrent? { uses.find(key).flatMap { uses[$0].value } }
+
+    func visitChanges(in database: CacheDatabase, _ body: (CacheKey, CacheCurrent) -> Void) {
+        for place in uses.places where uses.key(place).database == database {
+            if let value = uses[place].value { body(uses.key(place), value) }
+        }
+    }
 
     /// Returns whether the request has run. Its answer then goes to this sender, which may be a later incarnation.
     mutating func hasRun(_ id: RequestID, for sender: CacheMember) -> Bool {
@@ -76,7 +86,23 @@ struct UncommittedKeys: Sendable {
         numbers[request.id] = lastNumber
         request.places.reserveCapacity(keys)
         requests[lastNumber] = consume request
+        if let listing { follow(listing, by: lastNumber) }
         return lastNumber
+    }
+
+    mutating func noteListing(by number: UInt64) {
+        // The previous listing stands for all before it.
+        for earlier in requests.keys where earlier > listing ?? 0 && earlier < number { follow(earlier, by: number) }
+        listing = number
+    }
+
+    private mutating func follow(_ earlier: UInt64, by number: UInt64) {
+        let isNew = requests.modify(earlier) {
+            guard $0.dependents.last != number else { return false }
+            $0.dependents.append(number)
+            return true
+        }
+        if isNew == true { beginWait(of: number) }
     }
 
     /// - Parameter value: What the request has made of the key, or nil if it has only read it.
@@ -86,17 +112,8 @@ struct UncommittedKeys: Sendable {
         let earlier = exchange(&uses[place].last, with: number)
         invariant(earlier < number, "a request has used a key twice")
         if case .some = value { uses[place].value = value }
-        var waits = false
-        if earlier != 0, !PlantedBatchBug.dependenciesIgnored.isPlanted {
-            requests.modify(earlier) {
-                waits = $0.dependents.last != number
-                if waits { $0.dependents.append(number) }
-            }
-        }
-        requests.modify(number) {
-            $0.places.append(place)
-            if waits { $0.awaited += 1 }
-        }
+        if earlier != 0, !PlantedBatchBug.dependenciesIgnored.isPlanted { follow(earlier, by: number) }
+        requests.modify(number) { $0.places.append(place) }
     }
 
     /// Keeps the answer to a read until all that it has seen is released.
@@ -122,6 +139,7 @@ struct UncommittedKeys: Sendable {
     mutating func takeReleased(freed: (CacheKey) -> Void) -> Request? {
         guard let number = released.popFirst(), let request = requests.removeValue(forKey: number) else { return nil }
         if released.isEmpty { released = [] }
+        if listing == number { listing = nil }
         _ = numbers.removeValue(forKey: request.id)
         for place in request.places where uses[place].last == number {
             freed(uses.key(place))

@@ -34,8 +34,8 @@ extension CacheHome {
     /// Returns false, and does nothing, unless the SET is new and its key is not in the directory.
     mutating func pipeline(_ set: PlainSet, _ from: CacheMember, _ context: HomeContext) -> Bool {
         let demand = StoreDemand(bytes: set.bytes + CacheEntry.overhead)
-        guard phase == .active, serves(set.key), !uncommitted.contains(set.key), judge(demand, context) == .taken,
-            case .new = verdicts.lookup(set.id, floor: set.floor, from: from),
+        guard takesRequests, !barrier.isClosed, serves(set.key), !uncommitted.contains(set.key),
+            judge(demand, context) == .taken, case .new = verdicts.lookup(set.id, floor: set.floor, from: from),
             let place = directory.insertVacant(set.key)
         else { return false }
         admitted.add(demand.growth)

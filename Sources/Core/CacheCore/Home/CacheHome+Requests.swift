@@ -28,7 +28,7 @@ extension CacheHome {
             accept(work, key, context, &effects)
         case .sets(let sets):
             for set in sets where !pipeline(set, from, context) { receive(from, set.request, context, into: &effects) }
-        case _ where phase == .synchronising: stall(from, request, &effects)
+        case _ where !takesRequests: stall(from, request, &effects)
         case .read(let key, let number, let stored):
             accept(HomeWork(from: from, kind: .read(number: number, stored: stored)), key, context, &effects)
         case .write(let key, let write):
@@ -176,7 +176,15 @@ extension CacheHome {
     ) -> Bool {
         guard serves(key) else { return divert(work, key, &effects) }
         if uncommitted.contains(key) { return proceedUncommitted(work, key, &line, context, &effects) }
-        if pipeline(work, key, &line, context, &effects) { return true }
+        if barrier.isClosed, case .write(let write) = work.kind {
+            // As a write set it need not wait for the listings, and does not keep them from its key.
+            guard line.pipelined.isEmpty else { return false }
+            if !line.isSilent, view.contains(work.from), join(write, from: work.from, key, &line, context, &effects) {
+                return true
+            }
+        } else if pipeline(work, key, &line, context, &effects) {
+            return true
+        }
         guard line.pipelined.isEmpty || leavesOut(.startWhilePipelined) else { return false }
         start(work, key, &line, context, &effects)
         return true

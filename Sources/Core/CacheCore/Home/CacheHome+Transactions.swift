@@ -19,7 +19,7 @@ extension CacheHome {
         _ context: HomeContext,
         into effects: inout HomeEffects
     ) {
-        guard takesTransactions else { return }
+        guard takesRequests else { return }
         if let group = transactions.groups[call.id] {
             // Even if its entry is applied, the answer waits until all others have released their lines.
             if group.isHeld { answerHold(group, context, &effects) }
@@ -39,7 +39,9 @@ extension CacheHome {
             return effects.answers.append((call.id, .answer(.ended)))
         // The pieces that follow the first must get through, since the clearing waits for their end.
         case .prepare, .piece:
-            guard transactions.isClearWanted, !context.transactions.isPrepared(call.request.id) else { break }
+            guard transactions.isClearWanted || flushes.refusesPrepares,
+                !context.transactions.isPrepared(call.request.id)
+            else { break }
             return effects.answers.append((call.id, .answer(.crowded)))
         case .share(let id, _, _): endHold(id, context, &effects)
         case .hold, .commit, .decide: break
@@ -72,6 +74,7 @@ extension CacheHome {
     @inline(__always)
     mutating func advanceGroups(_ context: HomeContext, _ effects: inout HomeEffects) {
         while let id = transactions.ready.popLast() { advanceGroup(id, context, &effects) }
+        if barrier.isInUse { advanceListings(context, &effects) }
     }
 
     private mutating func advanceGroup(_ id: RequestID, _ context: HomeContext, _ effects: inout HomeEffects) {

@@ -44,6 +44,7 @@ extension CacheHome {
         watchRoom(context, into: &effects)
         evictor.uses.shrink(toKeys: context.store.count)
         expireHolds(context, &effects)
+        expireFlushes(context, &effects)
         advanceGroups(context, &effects)
         openIfReady(context, &effects)
     }

@@ -56,6 +56,8 @@ package struct CacheHome: Sendable {
     var batches = BatchQueue()
     var uncommitted = UncommittedKeys()
     var groupCommit = GroupCommit()
+    var barrier = ListingBarrier()
+    var flushes = FlushPauses()
     var invalidations = OrderedMap<UInt64, PendingInvalidation>()
     /// That of the latest write set.
     var lastVersion = CacheVersion.zero
@@ -130,6 +132,7 @@ package struct CacheHome: Sendable {
         admitted = AdmittedBytes()
         drainedTo = .max
         mover = SlotMover()
+        flushes = FlushPauses()
         feeds = ChangeFeeds()
         rest()
     }
@@ -237,6 +240,7 @@ package struct CacheHome: Sendable {
         batches = BatchQueue()
         uncommitted = UncommittedKeys()
         groupCommit = GroupCommit()
+        barrier = ListingBarrier()
         invalidations = OrderedMap()
     }
 
@@ -251,14 +255,49 @@ package struct CacheHome: Sendable {
         _ context: HomeContext,
         into effects: inout HomeEffects
     ) {
-        guard phase == .active, newcomers.isEmpty, hasLease(context.now) else { return }
         transactions.isClearWanted = true
-        pauseMoves(now: context.now)
-        guard lastApplied >= lastPrepare, context.transactions.preparedCount == 0, !isRangeInTransit else { return }
+        guard drain(context) else { return }
+        flushes.close(until: context.now + configuration.flushTime)
         begin(context, &effects)
         phase = .synchronising
         effects.proposals += proposals
     }
+
+    /// Returns whether a new epoch may begin for a flush.
+    private mutating func drain(_ context: HomeContext) -> Bool {
+        guard phase == .active, newcomers.isEmpty, hasLease(context.now) else { return false }
+        pauseMoves(now: context.now)
+        return lastApplied >= lastPrepare && context.transactions.preparedCount == 0 && !isRangeInTransit
+    }
+
+    /// Is called for a flush of several shards until it returns true, which says that nothing is prepared any more.
+    package mutating func beginFlush(_ flush: UInt64, _ context: HomeContext) -> Bool {
+        flushes.begin(flush, until: context.now + configuration.flushTime)
+        return drain(context)
+    }
+
+    package mutating func endFlush(_ flush: UInt64, _ context: HomeContext, into effects: inout HomeEffects) {
+        let wasClosed = flushes.isClosed
+        flushes.end(flush, until: context.now + configuration.flushTime)
+        if wasClosed { reopenIfFree(context, &effects) }
+    }
+
+    mutating func expireFlushes(_ context: HomeContext, _ effects: inout HomeEffects) {
+        let wasClosed = flushes.isClosed
+        // The other shards wait for the same nodes to drop their lines.
+        if wasClosed, phase != .active { flushes.close(until: context.now + configuration.flushTime) }
+        flushes.expire(now: context.now)
+        if wasClosed { reopenIfFree(context, &effects) }
+    }
+
+    private mutating func reopenIfFree(_ context: HomeContext, _ effects: inout HomeEffects) {
+        guard takesRequests else { return }
+        effects.wantsCallsAgain = true
+        resumeStalled(context, &effects)
+    }
+
+    /// Whether it serves keys. Otherwise the requests for them wait.
+    var takesRequests: Bool { phase == .active && !flushes.isClosed }
 
     /// Nobody waits for `removeAll` any more, so keys may be prepared again.
     package mutating func cancelClearing() { transactions.isClearWanted = false }
@@ -279,9 +318,11 @@ package struct CacheHome: Sendable {
         else { return }
         phase = .active
         feeds.tell(exchange(&feeds.withheld, with: []), into: &effects)
-        let waiting = stalled
-        stalled = []
-        for (from, request) in waiting {
+        resumeStalled(context, &effects)
+    }
+
+    private mutating func resumeStalled(_ context: HomeContext, _ effects: inout HomeEffects) {
+        for (from, request) in exchange(&stalled, with: []) {
             switch request {
             case .write, .batch: effects.resumed.append((from, request))
             default: receive(from, request, context, into: &effects)

@@ -23,7 +23,6 @@ package struct HomeContext {
     let index: UInt64
     /// That of the log's next entry.
     let nextIndex: UInt64
-
     /// Whether the rules and the disk let the home run requests itself, and log their effects.
     let takesWriteSets: Bool
 
@@ -39,12 +38,9 @@ package struct HomeContext {
         hasPeers: Bool = false,
         index: UInt64 = 0,
         nextIndex: UInt64 = 0,
-
         takesWriteSets: Bool = false
     ) {
-
         self.nextIndex = nextIndex
-
         self.takesWriteSets = takesWriteSets && !store.isWrittenBack
         self.store = store
         self.transactions = transactions

@@ -47,6 +47,8 @@ package struct HomeProposal: Sendable, Equatable {
     package var acknowledged: [UInt64] = []
     /// The SETs of a command that has them as bytes.
     var sets: [PlainSet] = []
+    /// Whether listings have deferred it, which they do only once.
+    var isOverdue = false
 
     /// Returns the entry of a FLUSHALL or FLUSHDB.
     package static func clearing(
@@ -103,6 +105,8 @@ package struct HomeConfiguration: Sendable {
     package var range = EntrySize.piece
     /// A range opens again if transactions have not left it within this time, and the move rests for as long.
     package var drainTime: Interval = .milliseconds(250)
+    /// A shard waits so long for the next step of a flush of several shards.
+    package var flushTime: Interval = .milliseconds(2_000)
     /// The time after a flush for which no range is closed.
     package var movePause: Interval = .milliseconds(1_000)
 

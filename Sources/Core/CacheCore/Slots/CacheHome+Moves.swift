@@ -95,9 +95,9 @@ extension CacheHome {
 
     /// Due on each tick and at the end of each turn while `isMovingSlot`.
     package mutating func moveSlot(of state: CacheState, _ context: HomeContext, into effects: inout HomeEffects) {
-        guard isLeading, lastApplied >= mover.awaited, mover.asked == nil, context.now >= mover.restsUntil else {
-            return
-        }
+        guard isLeading, lastApplied >= mover.awaited, mover.asked == nil, context.now >= mover.restsUntil,
+            !barrier.isClosed
+        else { return }
         guard let slots, let place = slots.leaving else { return wanted.map { log($0, &effects) } ?? () }
         if let end = slots.closedEnd, isOver(place) { return give(upTo: place.reaching(end), &effects) }
         if slots.closedEnd != nil { return sendPiece(of: state, to: place.target, context, &effects) }

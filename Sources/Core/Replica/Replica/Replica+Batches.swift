@@ -17,6 +17,23 @@ extension Replica {
         leadership.home.value(of: key, in: state.cache.store, of: shard, stamp: clock.stamp(at: now))
     }
 
+    package mutating func scan(
+        forBatch slot: (number: Int, among: Int),
+        from cursor: UInt64,
+        count: Int,
+        in database: CacheDatabase,
+        only type: KeyType?,
+        now: Instant
+    ) -> CacheStorePage? {
+        leadership.home.scan(slot, from: cursor, count: count, in: database, only: type, homeContext(now))
+    }
+
+    package mutating func count(forBatchIn database: CacheDatabase, now: Instant) -> Int? {
+        leadership.home.count(in: database, homeContext(now))
+    }
+
+    package mutating func uncommittedKeyCount() -> Int { leadership.home.uncommittedKeyCount() }
+
     package mutating func versionOfBatch(now: Instant) -> CacheVersion { leadership.home.nextVersion(homeContext(now)) }
 
     package mutating func finishBatch(

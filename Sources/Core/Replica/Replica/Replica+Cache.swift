@@ -152,6 +152,7 @@ extension Replica {
     }
 
     private mutating func place(_ proposal: HomeProposal, _ now: Instant, _ effects: inout ReplicaEffects) {
+        guard !leadership.home.defers(proposal) else { return }
         var index: LogIndex?
         var refusal: String?
         if let shortage, awaitsDiskUntil == nil, refuses(.cache(proposal.command), for: shortage) {
@@ -201,8 +202,20 @@ extension Replica {
             leadership.cacheTimekeeper.suspect(member)
             reply(.answer(.cache(.done)), id, to: from, &effects)
         case .removeAll(let databases):
-            leadership.clearCallers[id] = ClearCaller(of: routed, clearing: databases, from: from, heardAt: now)
+            let proposal = HomeProposal.clearing(
+                databases,
+                id: id,
+                floor: routed.acknowledgedBelow,
+                acknowledged: routed.acknowledged
+            )
+            leadership.clearCallers[id] = ClearCaller(wish: .entry(proposal), node: from, heardAt: now)
             beginClearing(now, &effects)
+        case .beginFlush(let flush):
+            leadership.clearCallers[id] = ClearCaller(wish: .beginning(flush: flush), node: from, heardAt: now)
+        case .endFlush(let flush):
+            leadership.home.endFlush(flush, homeContext(now), into: &leadership.homeEffects)
+            emitHome(now, &effects)
+            reply(.answer(.cache(.done)), id, to: from, &effects)
         case .consult(_, isBehind: false): answerAtOnce(query, id, from: from, now, &effects)
         case .peek(let keys, let maxBytes):
             var room = min(Int(clamping: maxBytes), ConvoyLimits.bytes)
@@ -226,7 +239,9 @@ extension Replica {
     ) {
         switch query {
         case .count, .scan: if awaitTransactions(query, id, from: from, now, &effects) { return }
-        case .lease, .leave, .naming, .stored, .suspect, .removeAll, .peek, .consult, .mayTake, .take: break
+        case .lease, .leave, .naming, .stored, .suspect, .removeAll, .beginFlush, .endFlush, .peek, .consult, .mayTake,
+            .take:
+            break
         }
         answerAtOnce(query, id, from: from, now, &effects)
     }
@@ -278,7 +293,7 @@ extension Replica {
             let page = scan(slot ?? Int(shard.rawValue), from: cursor, count: Int(count), database, only: type, now)
             reply(page, id, to: from, &effects)
         case .mayTake(let slot): reply(.answer(.cache(.slot(readiness(for: slot, now)))), id, to: from, &effects)
-        case .suspect, .removeAll, .peek, .take: break
+        case .suspect, .removeAll, .beginFlush, .endFlush, .peek, .take: break
         }
     }
 }

@@ -4,21 +4,17 @@ import SynclinePrimitives
 
 /// A node that waits for its FLUSHALL or FLUSHDB.
 struct ClearCaller: Sendable {
-    let proposal: HomeProposal
+    enum Wish {
+        case entry(HomeProposal)
+        case beginning(flush: UInt64)
+    }
+
+    let wish: Wish
     let node: NodeID
     /// The router repeats a request for as long as somebody waits for it.
     let heardAt: Instant
 
-    init(of routed: RoutedRequest, clearing databases: DatabaseSet, from node: NodeID, heardAt: Instant) {
-        proposal = .clearing(
-            databases,
-            id: routed.id,
-            floor: routed.acknowledgedBelow,
-            acknowledged: routed.acknowledged
-        )
-        self.node = node
-        self.heardAt = heardAt
-    }
+    fileprivate var proposal: HomeProposal? { if case .entry(let proposal) = wish { proposal } else { nil } }
 }
 
 private enum PlantedClearingBug: String, Plantable {
@@ -32,8 +28,13 @@ extension Replica {
     mutating func answerClearings(_ now: Instant, _ effects: inout ReplicaEffects) {
         guard !leadership.clearCallers.isEmpty, leadership.home.takesTransactions else { return }
         for (id, caller) in leadership.clearCallers {
+            let isWaiting = now.since(caller.heardAt) < TransactionCallers.lifetime
+            if case .beginning(let flush) = caller.wish, isWaiting {
+                guard leadership.home.beginFlush(flush, homeContext(now)) else { continue }
+                reply(.answer(.cache(.done)), id, to: caller.node, &effects)
+            }
             switch state.requests.lookup(id) {
-            case .new where now.since(caller.heardAt) < TransactionCallers.lifetime: continue
+            case .new where isWaiting && caller.proposal != nil: continue
             case .done(.cache(.cleared(let tally))):
                 reply(.answer(.cache(.tally(tally))), id, to: caller.node, &effects)
             case .done: reply(.answer(.cache(.done)), id, to: caller.node, &effects)
@@ -42,7 +43,7 @@ extension Replica {
             }
             leadership.clearCallers[id] = nil
         }
-        if leadership.clearCallers.isEmpty { leadership.home.cancelClearing() }
+        if leadership.clearCallers.allSatisfy({ $0.value.proposal == nil }) { leadership.home.cancelClearing() }
     }
 
     /// Proposes the entries of all other callers, which share one new epoch.
@@ -51,11 +52,11 @@ extension Replica {
         if PlantedClearingBug.flushRunsAgain.isPlanted {
             for (id, caller) in leadership.clearCallers where caller.heardAt == now && state.requests.lookup(id) != .new
             {
-                if case .removeAll(let databases) = caller.proposal.command { proposals.append(.clearing(databases)) }
+                if case .removeAll(let databases) = caller.proposal?.command { proposals.append(.clearing(databases)) }
             }
         }
         answerClearings(now, &effects)
-        proposals += leadership.clearCallers.values.map(\.proposal)
+        proposals += leadership.clearCallers.values.compactMap(\.proposal)
         guard !proposals.isEmpty else { return }
         leadership.home.removeAll(by: proposals, homeContext(now), into: &leadership.homeEffects)
         emitHome(now, &effects)

@@ -15,6 +15,9 @@ package enum CacheQuery: Sendable, Equatable {
     case scan(cursor: UInt64, count: UInt32, in: CacheDatabase = .zero, only: KeyType? = nil, slot: Int? = nil)
     /// FLUSHALL or FLUSHDB, for this shard.
     case removeAll(DatabaseSet)
+    /// The steps before and behind `removeAll` if keys lie in several shards. The flush has a random number.
+    case beginFlush(UInt64)
+    case endFlush(UInt64)
     /// Answered once the backing store (Redis) has this version of the key, or a later one.
     case stored(CacheKey, CacheVersion)
     /// To the system shard: the asker's own member has released everything, and its lease with it.
@@ -79,6 +82,8 @@ extension CacheQuery: ByteCodable {
         case .consult(let question, let isBehind): writer.put(Byte(13), question, isBehind)
         case .mayTake(let slot): writer.put(Byte(16), UInt64(slot))
         case .take(let piece): writer.put(Byte(17), piece)
+        case .beginFlush(let flush): writer.put(Byte(20), Fixed(flush))
+        case .endFlush(let flush): writer.put(Byte(21), Fixed(flush))
         }
     }
 
@@ -115,6 +120,8 @@ extension CacheQuery: ByteCodable {
                 slot: reader.count(limit: Int(UInt16.max), "slot")
             )
         case 19: self = try .count(reader.read())
+        case 20: self = try .beginFlush(reader.u64())
+        case 21: self = try .endFlush(reader.u64())
         case let tag: throw .unknownTag(what: "cache inquiry", value: UInt64(tag))
         }
     }

@@ -52,6 +52,7 @@ final class Execution {
     init(of queued: QueuedTransaction, number: UInt64, checks: [CacheCheck], database: CacheDatabase?) {
         (self.number, self.database) = (number, database)
         transaction = RequestTransaction(watching: checks)
+        transaction.keptBytes = queued.keptBytes
         transaction.requests.reserveCapacity(queued.commands.count)
         parts.reserveCapacity(queued.commands.count)
     }

@@ -19,6 +19,8 @@ final class QueuedTransaction {
     static let maxBytes = 2 * TransactionLimits.bytes
     /// An argument is taken to cost this many bytes beyond its own.
     static let argumentBytes = 32
+    /// What a command takes at EXEC beyond its words: it is parsed, becomes an operation of its key, and has a result.
+    private static let commandBytes = 512
     private static let batchedCommands = 256
 
     /// MULTI has the slot of this number. What `CLIENT CACHING` said before it holds for the whole transaction.
@@ -44,6 +46,8 @@ final class QueuedTransaction {
         !isAborted && commands.count <= Self.batchedCommands && commands.allSatisfy { $0?.id.has(.data) == true }
     }
 
+    var keptBytes: Int { reservation.bytes }
+
     func abort() { (isAborted, commands, reservation) = (true, [], Reservation()) }
 
     /// EXEC takes the commands one by one, so that they are not all freed at its end.
@@ -59,7 +63,12 @@ final class QueuedTransaction {
         guard commands.count < Self.maxCommands, bytes <= Self.maxBytes else {
             throw Problem(.limit, "a transaction may have \(Self.maxCommands) commands and \(Self.maxBytes) bytes")
         }
-        do { try reservation.grow(to: bytes, from: budget) } catch { throw Problem(error) }
+        let memory = bytes + commands.count * Self.commandBytes
+        do { try reservation.grow(to: memory, from: budget) } catch {
+            // Its own unread replies may have the rest, so trying again would not help.
+            guard memory > budget.limit / 4 * 3 else { throw Problem(error) }
+            throw Problem(.limit, "the transaction needs more than the \(budget.limit) bytes that this node has for it")
+        }
         names.add(id)
         // The command is copied, because it would keep all the input alive that it arrived with.
         let buffer = ByteBuffer(bytes: command.buffer.readableBytesView)

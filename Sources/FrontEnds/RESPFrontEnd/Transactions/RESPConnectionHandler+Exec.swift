@@ -111,7 +111,7 @@ extension RESPConnectionHandler {
             do throws(RedisError) {
                 let arguments = RESPArguments(bytes: bytes, slots: command.slots)
                 let call = try table[id].parse(arguments, in: database, context: services)
-                guard !call.request.isAboutCluster else { return .aboutAll(id, call) }
+                guard !call.request.isAboutCluster || call.request.isListing else { return .aboutAll(id, call) }
                 transaction.append(call, as: id)
                 return .committed(call.shape)
             } catch {

@@ -139,6 +139,16 @@ package struct SerialOrder {
         flushes += 1
     }
 
+    /// The flushes from this one on were parts of one, and so have one moment.
+    mutating func joinFlushes(from first: Int) {
+        for key in keys.indices {
+            for place in keys[key].links.indices {
+                guard case .flush(let number) = keys[key].links[place].cause, number > first else { continue }
+                keys[key].links[place].cause = .flush(first)
+            }
+        }
+    }
+
     /// The log has this list under the key. It has to be told of every change.
     package mutating func stored(_ list: [Int], under key: Int) -> Finding? {
         let (name, last) = (keys[key].name, keys[key].links.count - 1)

@@ -100,6 +100,7 @@ extension Simulation {
             replica.home.holdTime = transactions.holdTime
             replica.home.outcomeDelay = transactions.outcomeDelay
             replica.home.pieceDelay = transactions.pieceDelay
+            if transactions.grantsNoLines { replica.home.maxLines = 0 }
         }
         if let growth = swarm.growth { replica.driver = growth.timing }
     }

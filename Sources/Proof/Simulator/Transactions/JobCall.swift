@@ -15,9 +15,15 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     private(set) var runs = 0
     /// Whether the script has seen a write that the log lacked, as the later members of a convoy do.
     private(set) var hasFollowedOthers = false
+    private(set) var hasListedAtLeader = false
     let job: ClientJob
     private let transactions: SimTransactions
     private let keys: [CacheKey]
+    /// The other keys, if the script begins by looking for them in a listing.
+    private let listed: [Int]
+    /// What this run's listing has shown, and whether that is promised to be of the same moment as the rest.
+    private var listing: [CacheKey]?
+    private var isAtLeader = false
     /// Whether the script is too long for a convoy.
     private let isLong: Bool
     /// The call of which this is one run. Several nodes may run it, and the last need not be the one that counts.
@@ -33,7 +39,9 @@ final class JobCall: ScriptRun, @unchecked Sendable {
         original = nil
         isLong = transactions.swarm.hasJobQueues && transactions.random.chance(1, in: 16)
         keys = job.steps.map { transactions.keys[$0.key].key }
-        number = transactions.order.begin(job.steps)
+        let lists = transactions.swarm.listsKeys && job.kind == .script
+        listed = lists ? transactions.keys.indices.filter { key in !job.steps.contains { $0.key == key } } : []
+        number = transactions.order.begin(job.steps + listed.map { SerialOrder.Step($0, .nothing) })
     }
 
     private init(runOf call: JobCall) {
@@ -42,6 +50,7 @@ final class JobCall: ScriptRun, @unchecked Sendable {
         job = call.job
         transactions = call.transactions
         keys = call.keys
+        listed = call.listed
         isLong = call.isLong
     }
 
@@ -113,6 +122,10 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     var calls: Int { keys.count }
 
     func advance(on overlay: inout TransactionOverlay) -> ScriptProgress {
+        if !listed.isEmpty, listing == nil {
+            isAtLeader = overlay.leader != nil
+            return .asks(.keys(KeyPattern([UInt8(ascii: "*")])))
+        }
         let missing = overlay.missing(for: .readMany(keys))
         guard missing.isEmpty else { return .needs(missing) }
         if transactions.swarm.hasCollections { return advanceOnLists(&overlay) }
@@ -162,12 +175,15 @@ final class JobCall: ScriptRun, @unchecked Sendable {
 
     private func end() -> ScriptProgress {
         original?.runs += 1
+        // A name does not tell which list its key has.
+        seen += listed.map { isAtLeader && listing?.contains(transactions.keys[$0].key) == false ? [] : nil }
+        if isAtLeader { original?.hasListedAtLeader = true }
         return .ended(.array(seen.map { $0.map { .array($0.map { .integer(Int64($0)) }) } ?? .null }))
     }
 
     func takeUsedSteps() -> Int { isLong ? ConvoyLimits.memberSteps + 1 : ScriptProgress.stepsPerCall }
 
-    func answer(_ result: CacheResult) { invariantFailure("this script asks for no list of keys") }
+    func answer(_ result: CacheResult) { listing = if case .keys(let found) = result { found } else { [] } }
 
     func abort(_ message: String, on overlay: inout TransactionOverlay) -> ScriptReply {
         invariantFailure("nobody kills this script")

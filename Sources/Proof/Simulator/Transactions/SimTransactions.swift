@@ -44,6 +44,8 @@ final class SimTransactions {
     var keys: [Key] = []
     var clients: [Client]
     var order = SerialOrder()
+    /// The number of flushes that have begun, and of those that have succeeded.
+    var flushes = (begun: 0, done: 0)
 
     /// From then on, the next request of a transaction may be ambushed.
     var nextAmbush = WorldTime.zero + .milliseconds(1_000)
@@ -81,7 +83,9 @@ final class SimTransactions {
             guard kind == .transaction || kind == .script else {
                 return SerialOrder.Step(key, kind == .append ? .append : .nothing)
             }
-            if keys[key].isMortal, random.chance(1, in: 6) { return SerialOrder.Step(key, .remove) }
+            if keys[key].isMortal, random.chance(swarm.listsKeys ? 4 : 1, in: 6) {
+                return SerialOrder.Step(key, .remove)
+            }
             // A write of one key may share its entry with appends, which the log would then never show.
             if count > 1, !swarm.hasConvoys, random.chance(1, in: 8) { return SerialOrder.Step(key, .replace) }
             return SerialOrder.Step(key, random.chance(2, in: 3) ? .append : .nothing)
@@ -91,7 +95,7 @@ final class SimTransactions {
     /// - Parameter old: a script has read this, and writes whole values.
     func operations(_ step: SerialOrder.Step, of call: Int, old: LineData?) -> [CacheOperation] {
         let number = SerialOrder.value([call])
-        let expires = keys[step.key].isMortal && random.chance(1, in: 2)
+        let expires = keys[step.key].isMortal && !swarm.listsKeys && random.chance(1, in: 2)
         let expiry: ExpiryChange = expires ? .after(Int64(1 + random.below(400))) : .keep
         switch (step.change, old) {
         case (.nothing, nil): return [.get]

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineCacheCore
 import SynclineEngine
+import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
@@ -59,12 +60,15 @@ extension Simulation {
         sentScripts.note(request, of: host)
         // A convoy's members share one write, in which the log shows each of them only if all append.
         host.needsVersions = !transactions.swarm.hasConvoys
+        let endFlush = job.kind == .flush ? beginFlush(at: process, transactions) : nil
         let answered = process.whileAlive { [unowned self] (result: CacheResult) in
             note(job.node.index, "call \(call.number) of \(job.kind) \(job.steps): \(result)")
             trace.note(15, UInt64(call.number), now.nanoseconds)
             let results = followers.isEmpty ? [result] : pipeline.shares(of: result)
             note(results, of: calls, transactions)
             if call.runs > 1 { probes.hit(.commitConflict) }
+            if call.hasListedAtLeader { probes.hit(.keysListed) }
+            endFlush?(result)
             if call.hasFollowedOthers { probes.hit(.convoyShared) }
             end(job, transactions, results[0])
         }
@@ -74,6 +78,25 @@ extension Simulation {
             return answered(.scripted(reply))
         }
         connection.caller.cache.perform(request, as: "EXEC", scripts: host, completion: answered)
+    }
+
+    /// Returns what is to be told the result. A flush has one moment in all shards unless it is slow or a leader
+    /// changes. Its entries can be told from those of others only if all earlier flushes have succeeded.
+    private func beginFlush(at process: SimProcess, _ transactions: SimTransactions) -> (CacheResult) -> Void {
+        let isAlone = transactions.flushes.begun == transactions.flushes.done && !transactions.swarm.evicts
+        transactions.flushes.begun += 1
+        let (number, first, leaders) = (transactions.flushes.begun, transactions.order.flushes, probes[.leaderElected])
+        let isUpgraded = process.engine?.context.loops.allSatisfy(\.map.isUpgraded) == true
+        let mayBeWhole = isAlone && isUpgraded && swarm.growth == nil && swarm.faults.isEmpty
+        return { [unowned self, end = now + .milliseconds(1_000)] result in
+            guard result == .removedAll else { return }
+            transactions.flushes.done += 1
+            guard mayBeWhole, number == transactions.flushes.begun, leaders == probes[.leaderElected], now < end else {
+                return
+            }
+            transactions.order.joinFlushes(from: first)
+            probes.hit(.flushedAtOnce)
+        }
     }
 
     /// The calls of a pipeline that have no result must have done nothing, and the others take effect in their order.

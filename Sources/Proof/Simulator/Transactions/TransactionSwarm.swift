@@ -25,6 +25,10 @@ struct TransactionSwarm: Sendable {
     var hasConvoys = false
     /// Whether all keys are in one shard, whose leader can then run every transaction.
     var sharesShard = false
+    /// The cluster has one shard, and scripts list its keys. These are removed, but do not expire.
+    var listsKeys = false
+    /// The homes' directories are full, so that reads are answered without a line.
+    var grantsNoLines = false
     /// Scripts declare few of their keys, and transactions come in pipelines.
     var hasJobQueues = false
     /// Whether most keys hold lists instead of strings.
@@ -152,6 +156,39 @@ extension Scenario {
             if random.chance(1, in: 2) { transactions.lag = .milliseconds(20 << random.below(3)) }
             swarm.chaos = .milliseconds(4_000)
         },
+        transactions("listings", "scripts list keys that others create and remove") { swarm, transactions, random in
+            transactions.listsKeys = true
+            transactions.mortal = 100
+            transactions.volatile = 0
+            transactions.clients = 8
+            transactions.keys = 8
+            transactions.thinkMax = .milliseconds(20 << random.below(3))
+            transactions.lag = .milliseconds(20 << random.below(3))
+            transactions.weights = [15, 35, 25, 20, 5, 0, 0]
+            if random.chance(1, in: 4) { swarm.useTinyPieces(&random) }
+            swarm.chaos = .milliseconds(4_000)
+        },
+        transactions("flushes", "FLUSHDB empties several shards at one moment") { swarm, transactions, _ in
+            transactions.volatile = 0
+            transactions.mortal = 0
+            transactions.clients = 8
+            transactions.thinkMax = .milliseconds(20)
+            transactions.weights[ClientJob.Kind.flush.rawValue] = 3
+            swarm.chaos = .milliseconds(4_000)
+        },
+        transactions("no-lines", "reads get no copies, and one node hears their answers late") {
+            swarm,
+            transactions,
+            _ in
+            transactions.grantsNoLines = true
+            transactions.clients = 8
+            transactions.keys = 2
+            transactions.volatile = 0
+            transactions.thinkMax = .milliseconds(20)
+            transactions.lag = .milliseconds(40)
+            transactions.weights = [50, 30, 10, 10, 10, 0, 0]
+            swarm.chaos = .milliseconds(3_000)
+        },
         transactions("readers", "keys that keep changing are read under shared holds") { swarm, transactions, random in
             transactions.collects = 1
             transactions.clients = 10
@@ -247,7 +284,7 @@ extension Swarm {
     /// The other clients of the cache would be surprised by FLUSHALL, and queues would only cost time.
     fileprivate mutating func makeRoom(for transactions: TransactionSwarm, _ random: inout SeededRandom) {
         self.transactions = transactions
-        shards = 2 + Int(random.below(3))
+        shards = transactions.listsKeys ? 1 : 2 + Int(random.below(3))
         (clients, queues.clients, cache.clients) = (1, 0, 0)
         cache.limitBytes = max(cache.limitBytes, 2 << 10)
         // All keys fit only while their lists are short.

@@ -13,7 +13,11 @@ enum PreviousRelease {
         case .raft(_, let raft), .member(_, _, _, let raft): reads(raft)
         case .report(let report): report.room == nil
         case .cacheRequest(_, _, _, .batch): false
-        case .request(let routed): if case .queue(.restoreLetters) = routed.request { false } else { true }
+        case .request(let routed):
+            switch routed.request {
+            case .queue(.restoreLetters), .cache(.beginFlush), .cache(.endFlush): false
+            default: true
+            }
         case .reply(_, _, .answer(.queue(let answer))):
             if case .published(let all) = answer.response { !all.contains { $0.status == .repeated } } else { true }
         default: true

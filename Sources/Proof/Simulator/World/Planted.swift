@@ -200,7 +200,7 @@ package struct PlantedBug: Sendable {
             knownSeed: 4,
             others: [.commitOrder]
         ),
-        PlantedBug(name: "forget-early", scenario: "commits", checker: .commitAtomicity, seeds: 200, knownSeed: 3),
+        PlantedBug(name: "forget-early", scenario: "commits", checker: .commitAtomicity, seeds: 200, knownSeed: 11),
         PlantedBug(name: "prepared-before-acks", scenario: "commits-lag", checker: .commitOrder, seeds: 10),
         PlantedBug(name: "decide-before-acks", scenario: "commits-lag", checker: .commitOrder, seeds: 10),
         PlantedBug(name: "collect-once", scenario: "commits", checker: .commitOrder, seeds: 20, knownSeed: 3),
@@ -212,8 +212,8 @@ package struct PlantedBug: Sendable {
             knownSeed: 3,
             others: [.commitOrder, .exactlyOnce]
         ),
-        PlantedBug(name: "reads-not-held", scenario: "commits-lag", checker: .commitOrder, seeds: 10),
-        PlantedBug(name: "repeated-commit", scenario: "commits-lag", checker: .exactlyOnce, seeds: 100, knownSeed: 5),
+        PlantedBug(name: "reads-not-held", scenario: "commits-lag", checker: .commitOrder, seeds: 10, knownSeed: 6),
+        PlantedBug(name: "repeated-commit", scenario: "commits-lag", checker: .exactlyOnce, seeds: 100, knownSeed: 83),
         PlantedBug(
             name: "conditions-ignored",
             scenario: "commits",
@@ -303,6 +303,10 @@ package struct PlantedBug: Sendable {
             seeds: 60,
             others: [.commitOrder, .exactlyOnce]
         ),
+        PlantedBug(name: "uncommitted-keys-unlisted", scenario: "listings", checker: .commitOrder, seeds: 60),
+        PlantedBug(name: "listing-unsettled", scenario: "listings", checker: .commitOrder, seeds: 60),
+        PlantedBug(name: "listing-overtaken", scenario: "listings", checker: .commitOrder, seeds: 60, knownSeed: 17),
+        PlantedBug(name: "emptied-shard-serves", scenario: "flushes", checker: .commitOrder, seeds: 60, knownSeed: 11),
         PlantedBug(
             name: "first-answers-for-all",
             scenario: "job-queues",
@@ -317,7 +321,7 @@ package struct PlantedBug: Sendable {
             scenario: "job-queues",
             checker: .commitAtomicity,
             seeds: 100,
-            knownSeed: 33,
+            knownSeed: 78,
             others: [.commitOrder]
         ),
         PlantedBug(name: "early-acquire-final", scenario: "application", checker: .sessionRules, seeds: 100),
@@ -331,26 +335,26 @@ package struct PlantedBug: Sendable {
             scenario: "blocking-pops",
             checker: .liveness,
             seeds: 200,
-            knownSeed: 198
+            knownSeed: 220
         ),
         PlantedBug(name: "delivery-not-pending", scenario: "groups-and-events", checker: .cacheDurability, seeds: 20),
         PlantedBug(name: "members-are-no-condition", scenario: "collections", checker: .commitOrder, seeds: 20),
         PlantedBug(name: "flush-runs-again", scenario: "mix", checker: .exactlyOnce, seeds: 200, knownSeed: 3),
         PlantedBug(
             name: "unread-key-is-absent",
-            scenario: "trouble",
+            scenario: "commands",
             checker: .commandReplies,
-            seeds: 400,
-            knownSeed: 9023
+            seeds: 100,
+            knownSeed: 8
         ),
         PlantedBug(
             name: "copy-life-is-time-to-live",
-            scenario: "trouble",
+            scenario: "commands",
             checker: .commandReplies,
-            seeds: 400,
-            knownSeed: 9278
+            seeds: 100,
+            knownSeed: 4
         ),
-        PlantedBug(name: "late-pop-dropped", scenario: "trouble", checker: .cacheDurability, seeds: 200, knownSeed: 7),
+        PlantedBug(name: "late-pop-dropped", scenario: "trouble", checker: .cacheDurability, seeds: 200, knownSeed: 9),
         PlantedBug(name: "answered-before-messages", scenario: "trouble", checker: .channels, seeds: 200, knownSeed: 4),
         PlantedBug(
             name: "sweep-removes-names-first",
@@ -360,7 +364,13 @@ package struct PlantedBug: Sendable {
             knownSeed: 11
         ),
         PlantedBug(name: "sent-before-sync", scenario: "mix", checker: .durableVote, seeds: 200),
-        PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200, knownSeed: 61),
+        PlantedBug(
+            name: "snapshot-removed-early",
+            scenario: "snapshots",
+            checker: .durability,
+            seeds: 100,
+            knownSeed: 7
+        ),
         PlantedBug(name: "folder-not-synced", scenario: "mix", checker: .durableVote, seeds: 200),
         PlantedBug(
             name: "answered-before-journal",
@@ -375,7 +385,7 @@ package struct PlantedBug: Sendable {
             scenario: "trouble",
             checker: .replicaDigest,
             seeds: 200,
-            knownSeed: 42
+            knownSeed: 71
         ),
         PlantedBug(
             name: "loss-taken-for-tear",
@@ -418,7 +428,7 @@ package struct PlantedBug: Sendable {
             scenario: "slot-commits",
             checker: .slots,
             seeds: 20,
-            knownSeed: 6,
+            knownSeed: 11,
             others: [.commitAtomicity]
         ),
         PlantedBug(
@@ -428,27 +438,21 @@ package struct PlantedBug: Sendable {
             seeds: 400,
             knownSeed: 221
         ),
-        PlantedBug(
-            name: "late-readers-answered",
-            scenario: "slot-commits",
-            checker: .commitOrder,
-            seeds: 400,
-            knownSeed: 1616
-        ),
+        PlantedBug(name: "late-readers-answered", scenario: "no-lines", checker: .commitOrder, seeds: 20),
         PlantedBug(name: "copy-misses-changes", scenario: "slot-commits", checker: .slots, seeds: 200, knownSeed: 16),
         PlantedBug(
             name: "flush-misses-range",
             scenario: "slot-counts",
             checker: .commandReplies,
             seeds: 100,
-            knownSeed: 15
+            knownSeed: 41
         ),
         PlantedBug(
             name: "range-counted-twice",
             scenario: "slot-counts",
             checker: .commandReplies,
             seeds: 100,
-            knownSeed: 2
+            knownSeed: 4
         ),
         PlantedBug(
             name: "write-overtakes-detour",

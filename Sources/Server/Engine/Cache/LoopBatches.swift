@@ -77,8 +77,9 @@ final class LoopBatches {
     /// Runs the batches that wait for the replica. Those that are left at `end` wait for the next turn.
     func run(at hosted: HostedReplica, now: Instant, until end: Instant) {
         loop.tellRoom(to: hosted)
-        let keys = Keys(of: hosted, now: now)
+        let keys = Keys(of: hosted, slots: loop.cache.cache.stripes.count, now: now)
         while let batch = hosted.replica.nextBatch(now: now, into: &hosted.gathered) {
+            keys.room = Keys.listedKeys
             let outcome = loop.context.seals.lacksPrefix ? nil : run(batch, on: keys)
             hosted.replica.finishBatch(outcome, now: now, into: &hosted.gathered)
             if loop.clock.now() >= end { break }
@@ -92,17 +93,62 @@ final class LoopBatches {
     }
 
     private final class Keys: LeaderKeys {
+        /// The keys that a batch's listings may look at, which takes about 10 ms.
+        static let listedKeys: Int = 100_000
+
+        /// What is left of them.
+        var room: Int = 0
         private let hosted: HostedReplica
+        private let slots: Int
         private let now: Instant
 
-        init(of hosted: HostedReplica, now: Instant) {
+        init(of hosted: HostedReplica, slots: Int, now: Instant) {
             self.hosted = hosted
+            self.slots = slots
             self.now = now
         }
 
         func value(of key: CacheKey) -> LineData? { hosted.replica.value(forBatch: key, now: now) }
 
         var version: CacheVersion { hosted.replica.versionOfBatch(now: now) }
+
+        func count(in database: CacheDatabase) -> Int? {
+            spend(0) ? hosted.replica.count(forBatchIn: database, now: now) : nil
+        }
+
+        func keys(in database: CacheDatabase) -> [CacheKey]? {
+            guard spend(stored(in: database)) else { return nil }
+            return hosted.replica.scan(forBatch: (0, 1), from: 0, count: .max, in: database, only: nil, now: now)?.keys
+        }
+
+        func page(from cursor: UInt64, count: Int, in database: CacheDatabase, only type: KeyType?) -> CachePage? {
+            guard var walk = PageWalk(from: cursor, count: count, slots: slots), walk.place < SlotPlace.end else {
+                return CachePage(keys: [], next: 0)
+            }
+            while spend(min(walk.count, stored(in: database) / slots + 1)),
+                let found = hosted.replica.scan(
+                    forBatch: (walk.slot, slots),
+                    from: walk.place,
+                    count: walk.count,
+                    in: database,
+                    only: type,
+                    now: now
+                )
+            {
+                if let page = walk.add(found.keys, next: found.next) { return page }
+            }
+            return nil
+        }
+
+        private func stored(in database: CacheDatabase) -> Int {
+            hosted.replica.state.cache.store.figures(of: database).count
+        }
+
+        /// Returns whether there is room to look at so many stored keys, and at the uncommitted ones.
+        private func spend(_ keys: Int) -> Bool {
+            room -= keys + hosted.replica.uncommittedKeyCount()
+            return room >= 0
+        }
     }
 }
 

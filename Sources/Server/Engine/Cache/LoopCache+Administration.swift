@@ -125,9 +125,20 @@ extension LoopCache {
     }
 
     func removeAll(in databases: DatabaseSet, completion: @escaping (CacheFailure?) -> Void) {
-        removeAll(databases, attempts: Self.flushAttempts) { failure in
-            // Some shards may be empty by now, and others not.
-            completion(failure.map { .unknown(reason: "\($0)") })
+        func empty(then end: @escaping (CacheFailure?) -> Void) {
+            removeAll(databases, attempts: Self.flushAttempts) { failure in
+                // Some shards may be empty by now, and others not.
+                end(failure.map { .unknown(reason: "\($0)") })
+            }
+        }
+        guard loop.map.isUpgraded, routes.onlyShard == nil else { return empty(then: completion) }
+        let flush = loop.context.directory.random.next()
+        func end(_ failure: CacheFailure?) {
+            sum(of: .endFlush(flush), over: loop.map.shardIDs) { _ in }
+            completion(failure)
+        }
+        sum(of: .beginFlush(flush), over: loop.map.shardIDs) {
+            if let failure = $0.failure { end(failure) } else { empty(then: end) }
         }
     }
 
@@ -187,9 +198,6 @@ extension LoopCache {
         )
     }
 
-    /// Each slot is a round trip, so this bounds the time of a page.
-    private static var slotsPerPage: Int { 16 }
-
     /// Slot by slot.
     func scan(
         cursor: UInt64,
@@ -200,58 +208,37 @@ extension LoopCache {
     ) {
         let hasTypes = lackOfCollections == nil
         guard hasTypes || type ?? .string == .string,
-            let (slot, place) = ScanCursors(slots: cache.stripes.count).place(cursor)
+            let walk = PageWalk(from: cursor, count: count, slots: cache.stripes.count)
         else {
             return completion(.success(CachePage(keys: [], next: 0)))
         }
-        let wanted = UInt32(clamping: min(count, Int(CacheQuery.maxScanCount)))
-        scan(
-            slot,
-            database,
-            only: hasTypes ? type : nil,
-            from: place,
-            wanted,
-            CachePage(keys: [], next: cursor),
-            completion
-        )
+        scan(walk, database, only: hasTypes ? type : nil, completion)
     }
 
-    /// - Parameter page: what the client's page has so far, and the cursor that it began with.
     private func scan(
-        _ slot: Int,
+        _ walk: PageWalk,
         _ database: CacheDatabase,
         only type: KeyType?,
-        from place: UInt64,
-        _ count: UInt32,
-        _ page: CachePage,
         _ completion: @escaping (Result<CachePage, CacheFailure>) -> Void
     ) {
+        let (slot, place) = (walk.slot, walk.place)
         let shard = layout.places[slot].shard(at: min(place, SlotPlace.end - 1))
         let other = slot == shard.rawValue ? nil : slot
-        let query = CacheQuery.scan(cursor: place, count: count, in: database, only: type, slot: other)
+        let query = CacheQuery.scan(cursor: place, count: UInt32(walk.count), in: database, only: type, slot: other)
         loop.submit(.cache(query), to: shard, timeout: nil) { response in
             if case .cache(.moved(let news)) = response {
                 self.learn(news)
                 guard self.layout.places[slot].shard(at: place) != shard else {
                     return completion(.failure(.unavailable(reason: "the shards differ on where the keys are")))
                 }
-                return self.scan(slot, database, only: type, from: place, count, page, completion)
+                return self.scan(walk, database, only: type, completion)
             }
             guard case .cache(.page(let keys, let next)) = response else {
                 return completion(.failure(CacheFailure(response)))
             }
-            let cursors = ScanCursors(slots: self.cache.stripes.count)
-            let after = next == 0 ? cursors.cursor(after: slot) : cursors.cursor(slot, next)
-            let page = CachePage(keys: page.keys + keys, next: page.next)
-            // The walk has not come far enough for a client's cursor to tell: it would begin there again.
-            if next != 0, after <= page.next {
-                return self.scan(slot, database, only: type, from: next, count, page, completion)
-            }
-            // As in Redis, a page that is large enough for a small database has all its keys.
-            if next == 0, after != 0, page.keys.count < count, !(slot + 1).isMultiple(of: Self.slotsPerPage) {
-                return self.scan(slot + 1, database, only: type, from: 0, count, page, completion)
-            }
-            completion(.success(CachePage(keys: page.keys, next: after)))
+            var walk = walk
+            if let page = walk.add(keys, next: next) { return completion(.success(page)) }
+            self.scan(walk, database, only: type, completion)
         }
     }
 }

@@ -56,6 +56,9 @@ extension CacheResult {
         case .scripted(let reply): writer.put(Byte(7), reply)
         case .count(let count): writer.put(Byte(8), count)
         case .failed(let problem): writer.put(Byte(9), problem)
+        case .keys(let keys): writer.put(Byte(10), keys)
+        case .page(let page): writer.put(Byte(11), page.keys, page.next)
+        case .figures(let figures): writer.put(Byte(12), figures)
         default: invariantFailure("a request of a transaction has a result of another kind")
         }
     }
@@ -72,6 +75,9 @@ extension CacheResult {
         case 7: self = try .scripted(reader.read())
         case 8: self = try .count(reader.read())
         case 9: self = try .failed(reader.read())
+        case 10: self = try .keys(reader.elements())
+        case 11: self = try .page(CachePage(keys: reader.elements(), next: reader.read()))
+        case 12: self = try .figures(reader.read())
         case let tag: throw .unknownTag(what: "result of a batch", value: UInt64(tag))
         }
     }

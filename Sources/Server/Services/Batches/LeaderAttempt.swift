@@ -17,6 +17,8 @@ package enum BatchLimits {
     static let keyBytes: Int = 32
     /// The steps that take about 10 ms, for which the leader's loop does nothing else.
     static let steps: Int = 250_000
+    /// The most comparisons of bytes that the pattern of one listing could need. Usual patterns need a small part.
+    static let comparisons: Int = 16 << 20
 }
 
 /// A transaction as a batch for the leader of its keys, where it runs on the newest values and meets no conflict.
@@ -37,7 +39,7 @@ final class LeaderAttempt: Batch {
 
     /// Returns false, and does nothing, if the transaction is not for a leader. Otherwise `completion` gets the result,
     /// or nil if the leader has declined.
-    /// - Parameter hasWritten: Whether a script that was expected only to read has turned out to write.
+    /// - Parameter hasWritten: Whether a script that was expected only to read has turned out to write or to list.
     static func begin(
         _ body: TransactionBody,
         by service: CacheService,
@@ -63,7 +65,7 @@ final class LeaderAttempt: Batch {
         return true
     }
 
-    /// What only reads is better off with the node's lines, which make its next run a hit.
+    /// What only reads keys by their names is better off with the node's lines, which make its next run a hit.
     private static func suitsLeader(_ body: TransactionBody, hasWritten: Bool) -> Bool {
         let transaction = body.transaction
         guard transaction.requests.count + transaction.checks.count <= BatchLimits.requests else { return false }
@@ -73,7 +75,9 @@ final class LeaderAttempt: Batch {
             guard let size = transaction.requests[place].bytesInBatch else { return false }
             bytes += size
             guard case .script(let call) = transaction.requests[place] else {
-                if !mayWrite { mayWrite = !transaction.requests[place].writtenKeys.isEmpty }
+                if !mayWrite {
+                    mayWrite = !transaction.requests[place].writtenKeys.isEmpty || transaction.requests[place].isListing
+                }
                 continue
             }
             guard let host = body.host, case .success(let program)? = body.programs[place] else { return false }
@@ -151,10 +155,9 @@ final class LeaderAttempt: Batch {
 
     fileprivate static func run(_ bytes: [UInt8], on keys: any LeaderKeys, for guests: GuestBatches) -> BatchOutcome? {
         guard let (isUse, needsVersions, grants, transaction) = try? decode(bytes) else { return nil }
-
         let body = TransactionBody(
             transaction,
-            host: transaction.hasScripts ? guests.host(with: grants) : nil,
+            host: transaction.hasScripts || transaction.hasListings ? guests.host(with: grants) : nil,
             isUse: isUse
         )
         if let store = body.host?.store {
@@ -221,6 +224,9 @@ extension CacheRequest {
         case .move(let move): return bytes([move.source, move.target])
         case .merge(let merge): return bytes(merge.sources)
         case .publish(let message): return message.bytes
+        case .keys(let pattern, _): return pattern.bytes.count
+        case .scan(let scan): return scan.pattern?.bytes.count ?? 0
+        case .count: return 0
         case .collections(let request): return request.program.encodedBytes.map { $0 + bytes(request.keys) }
         case .script(let call):
             let text = if case .source(let source) = call.body { source.count } else { 0 }

@@ -48,6 +48,9 @@ extension CacheRequest {
         case .script(let call): writer.put(Byte(8), call)
         case .collections(let request): writer.put(Byte(9), request.keys, request.program)
         case .publish(let message): writer.put(Byte(10), message)
+        case .keys(let pattern, let database): writer.put(Byte(11), Blob(pattern.bytes), database)
+        case .scan(let scan): writer.put(Byte(12), scan)
+        case .count(let database): writer.put(Byte(13), database)
         default: invariantFailure("a request was put into a batch that cannot be a part of one")
         }
     }
@@ -75,6 +78,9 @@ extension CacheRequest {
             try reader.require(request.program.suits(keys: request.keys.count), "keys of a command")
             self = .collections(request)
         case 10: self = try .publish(reader.read())
+        case 11: self = try .keys(KeyPattern(reader.blob()), in: reader.read())
+        case 12: self = try .scan(reader.read())
+        case 13: self = try .count(reader.read())
         case let tag: throw .unknownTag(what: "request of a batch", value: UInt64(tag))
         }
     }
@@ -85,6 +91,21 @@ extension KeyWrite: ByteCodable {
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         try self.init(reader.read(), reader.read())
+    }
+}
+
+extension CacheScan: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(cursor, database, count)
+        writer.put(pattern.map { Blob($0.bytes) }, type, isNothing)
+    }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(cursor: reader.read(), in: reader.read())
+        count = try reader.read()
+        pattern = try reader.bool() ? KeyPattern(reader.blob()) : nil
+        type = try reader.read()
+        isNothing = try reader.read()
     }
 }
 

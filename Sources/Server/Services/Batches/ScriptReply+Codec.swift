@@ -3,7 +3,6 @@ package import SynclinePrimitives
 import SynclineScriptCore
 
 extension ScriptReply: ByteCodable {
-
     package func encode(into writer: inout ByteWriter) {
         switch self {
         case .null: writer.u8(0)

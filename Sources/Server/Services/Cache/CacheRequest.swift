@@ -56,10 +56,18 @@ package enum CacheRequest: Sendable, Equatable {
         }
     }
 
-    /// Whether it asks about the whole cluster, which no transaction can hold.
+    /// Whether it asks about the whole cluster, and not about keys that it names.
     package var isAboutCluster: Bool {
         switch self {
-        case .scan, .keys, .randomKey, .count, .subscriptions, .replicate: true
+        case .subscriptions, .replicate: true
+        default: isListing
+        }
+    }
+
+    /// Whether it asks which keys a database has.
+    package var isListing: Bool {
+        switch self {
+        case .scan, .keys, .randomKey, .count: true
         default: false
         }
     }
@@ -141,7 +149,6 @@ package enum CacheResult: Sendable, Equatable {
     /// A message on this channel, which leaves when its transaction has committed.
     case announced(Topic)
     indirect case transacted(CacheTransacted)
-
     /// A check of this key does not hold, and nothing was done.
     case checkFailed(CacheKey)
     indirect case scripted(ScriptReply)
@@ -173,7 +180,6 @@ package enum CacheResult: Sendable, Equatable {
     /// Replaces the announcements by counts, of which it takes one for each of its `messages`.
     func counting(receivers: inout ArraySlice<Int>) -> CacheResult {
         switch self {
-
         case .transacted(var done) where !done.messages.isEmpty:
             var next = 0
             for place in done.results.indices {

@@ -46,7 +46,6 @@ package final class CacheService {
         isLookup: Bool = true,
         completion: @escaping (CacheResult) -> Void
     ) {
-
         switch request {
         case .read(let key):
             port.read(key, CacheReadOptions(timeout: timeout)) { [self] result in
@@ -74,7 +73,6 @@ package final class CacheService {
         case .setAll, .move, .merge, .script:
             run(RequestTransaction(requests: [request]), host, isUse: isUse, completion)
         case .transaction(let transaction): run(transaction, host, isUse: isUse, completion)
-
         case .scan(let scan): page(scan, isShown, completion)
         case .collections(let asked): perform(asked, by: host, isUse: isUse, completion: completion)
         case .publish(let message):

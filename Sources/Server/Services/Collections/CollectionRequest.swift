@@ -78,7 +78,7 @@ extension CacheResult {
         guard case .transacted(let done) = self, done.messages.isEmpty else { return [] }
         var found: [PoppedMembers] = []
         for (request, result) in zip(done.requests, done.results) {
-            guard request.isPop || !request.readKeys.isEmpty else { return [] }
+            guard request.isPop || request.isListing || !request.readKeys.isEmpty else { return [] }
             if let popped = request.popped(in: result) { found.append(popped) }
         }
         return found
@@ -103,7 +103,10 @@ extension CacheService {
         completion: @escaping (CacheResult) -> Void
     ) {
         if case .popFirst(let pop) = request.program {
-            return popFirst(of: request.keys, by: pop, for: host, began: loop.now, completion: completion)
+            return popAtLeader(of: request.keys, by: pop, for: host) { [self] result in
+                if let result { return completion(result) }
+                popFirst(of: request.keys, by: pop, for: host, began: loop.now, completion: completion)
+            }
         }
         if request.keys.count == 1, case .each(let operations) = request.program, operations[0].isWrite {
             return write(request.keys[0], .collection(operations[0]), CacheWriteOptions()) { written in
@@ -174,7 +177,25 @@ extension CacheService {
         }
     }
 
-    /// LMPOP and ZMPOP choose their key first, because only a write of one key can be followed to its outcome.
+    /// Chooses among several keys and pops in one step. `completion` gets nil if no leader has done so.
+    func popAtLeader(
+        of keys: [CacheKey],
+        by pop: CollectionOperation,
+        for host: ScriptHost?,
+        completion: @escaping (CacheResult?) -> Void
+    ) {
+        guard keys.count > 1 else { return completion(nil) }
+        let request = CollectionRequest(keys: keys, program: .popFirst(pop))
+        var transaction = RequestTransaction(requests: [.collections(request)])
+        transaction.lonePops = [0]
+        let body = TransactionBody(transaction, host: host, isUse: true)
+        let isSent = LeaderAttempt.begin(body, by: self, hasWritten: false) { result in
+            if case .transacted(let done) = result { completion(done.results[0]) } else { completion(result) }
+        }
+        if !isSent { completion(nil) }
+    }
+
+    /// Chooses the key first, because only a batch and a write of one key can be followed to their outcome.
     private func popFirst(
         of keys: [CacheKey],
         by pop: CollectionOperation,

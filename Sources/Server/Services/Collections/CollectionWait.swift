@@ -145,18 +145,38 @@ package final class CollectionWait {
                 sleep()
             }
         }
-        service.pop(pop, from: key, for: host) { [self] result in
-            guard case .written(.collection(let answer, let hasPopped), _) = result else { return end(result) }
-            room.notePop(of: key, hasSucceeded: hasPopped)
-            guard answer.endsWait, place == nil || answer != .refused(.wrongType) else {
-                return attempt(from: position + 1)
+        // An earlier key may have got a member since it was looked at.
+        service.popAtLeader(of: Array(keys[...position]), by: pop, for: host) { [self] result in
+            guard let result else { return take(by: pop, at: position) }
+            guard case .collected(let answers, let tried) = result else { return end(result) }
+            switch answers.last {
+            case .refused: take(by: pop, at: position)
+            case let answer? where answer.endsWait: deliver(answer, by: pop, from: tried[answers.count - 1])
+            default: passOver(position)
             }
-            guard hasLostClient, let popped = PoppedMembers(from: key, by: pop, answer: answer) else {
-                return end(.collected([answer], keys: [key]))
-            }
-            service.port.putBack(popped)
-            sleep()
         }
+    }
+
+    private func take(by pop: CollectionOperation, at position: Int) {
+        service.pop(pop, from: keys[position], for: host) { [self] result in
+            guard case .written(.collection(let answer, _), _) = result else { return end(result) }
+            guard answer.endsWait, place == nil || answer != .refused(.wrongType) else { return passOver(position) }
+            deliver(answer, by: pop, from: keys[position])
+        }
+    }
+
+    private func passOver(_ position: Int) {
+        room.notePop(of: keys[position], hasSucceeded: false)
+        attempt(from: position + 1)
+    }
+
+    private func deliver(_ answer: CollectionAnswer, by pop: CollectionOperation, from key: CacheKey) {
+        room.notePop(of: key, hasSucceeded: answer.memberCount > 0)
+        guard hasLostClient, let popped = PoppedMembers(from: key, by: pop, answer: answer) else {
+            return end(.collected([answer], keys: [key]))
+        }
+        service.port.putBack(popped)
+        sleep()
     }
 
     /// The request as it would be made now, so that a delivery does not seem idle for as long as it was waited for.

@@ -61,7 +61,6 @@ package final class ScriptHost {
     func forOtherLoop(budget: RequestBudget) -> @Sendable (any EventLoop) -> ScriptHost {
         { [store, accessContext, start, channels] loop in
             let host = ScriptHost(store, loop: store.loop(loop, budget), accessContext: accessContext, start: start)
-
             host.channels = channels
             return host
         }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import SynclineAccessCore
 import SynclineCacheCore
 import SynclineCollectionCore
 import SynclineLoopSupport
@@ -13,6 +12,8 @@ final class LoneAttempt {
     private static let shortListings = 32
     /// Each pause of a script pays for the confirmation of so many keys.
     private static let confirmedKeysPerPause = 8
+    /// What a change of a collection takes beyond its arguments: in the draft, as an operation, and at its home.
+    private static let editBytes = 512
 
     private let run: TransactionRun
     private let body: TransactionBody
@@ -92,7 +93,8 @@ final class LoneAttempt {
         let mayPause = body.host != nil
         let stop = runner.perform(body) { excess == nil && (body.work < ScriptLimits.stepsPerSlice || !mayPause) }
         if let excess { return end(.failed(excess)) }
-        if runner.overlay.hasBeenWritten, !run.wasOffered, body.host != nil, goesToLeader() { return }
+        let isListing = if case .asks(let request) = stop { request.isListing } else { false }
+        if runner.overlay.hasBeenWritten || isListing, !run.wasOffered, body.host != nil, goesToLeader() { return }
         if case .done = stop { return commit() }
         guard mayWait() else { return }
         switch stop {
@@ -105,7 +107,7 @@ final class LoneAttempt {
         }
     }
 
-    /// A script that was expected only to read has written. Its leader can run it without the risk of a conflict.
+    /// A script that was expected only to read has written or listed. Its leader can run it without a conflict.
     private func goesToLeader() -> Bool {
         for case .success(let program)? in body.programs { body.host?.store.note(program, onlyReads: false) }
         guard !runner.isHolding, !run.isSweeping, !body.hasPaused else { return false }
@@ -114,7 +116,9 @@ final class LoneAttempt {
 
     /// Ends the attempt unless it has time and room left. A large one that lacks only room begins anew later.
     private func mayWait() -> Bool {
-        let bytes = heldBytes + runner.overlay.lineBytes + runner.overlay.consultations.progress.bytes
+        let bytes =
+            heldBytes + runner.overlay.lineBytes + runner.overlay.editCount * Self.editBytes
+            + runner.overlay.consultations.progress.bytes
         do {
             try run.prepareToWait(keeping: bytes)
             return true
@@ -180,19 +184,19 @@ final class LoneAttempt {
     }
 
     private func ask(_ request: CacheRequest) {
-        guard let host = body.host, let script = body.runningScript else { invariantFailure("only scripts ask") }
-        let mayRead = { (key: CacheKey) in host.accessContext.login.may(.cache(.read, key)) }
-        let isShown = { mayRead($0) && !self.runner.overlay.hasRemoved($0) }
+        let replaced = runner.overlay.replacedKeys(for: request)
+        guard replaced.isEmpty else { return fetch(replaced[...], then: perform) }
+        let isShown = { self.body.mayRead($0) && !self.runner.overlay.hasRemoved($0) }
         if case .subscriptions = request {} else { run.listings += 1 }
         var request = request
         // COUNT is only a hint, and each page is a round trip within the script's time.
-        if run.listings > Self.shortListings, case .scan(var scan) = request {
+        if run.listings > Self.shortListings, body.runningScript != nil, case .scan(var scan) = request {
             scan.count = max(scan.count, LoopTurns.items)
             request = .scan(scan)
         }
-        service.perform(request, showing: isShown, scripts: host) { [self] result in
+        service.perform(request, showing: isShown, scripts: body.host) { [self] result in
             body.work += ScriptLimits.stepsPerSlice
-            script.answer(runner.overlay.amend(result, to: request, showing: mayRead))
+            body.answer(request, with: result, on: &runner.overlay)
             runner.resume(with: (), perform)
         }
     }

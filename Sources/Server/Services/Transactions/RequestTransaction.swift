@@ -6,7 +6,7 @@ package import SynclinePorts
 /// A transaction whose requests take effect in their order at one moment, and only if every check holds then.
 package struct RequestTransaction: Sendable, Equatable {
     package var checks: [CacheCheck]
-    /// Each is about keys that it names, or it is a script.
+    /// Each is about keys that it names, or it is a listing or a script.
     package var requests: [CacheRequest]
     /// Nobody looks at the expiry or the version that a read returns, so a home can answer it behind a write.
     package var readsOnlyValues = false
@@ -20,8 +20,11 @@ package struct RequestTransaction: Sendable, Equatable {
     /// The places of the pipeline's pops outside MULTI. What they take is put back if its outcome comes too late.
     /// Only a batch can be followed that far, so the transaction is refused if no leader runs it.
     package var lonePops: [Int] = []
+    /// The part of the node's budget that its queued commands keep until it is answered.
+    package var keptBytes = 0
 
     var hasScripts: Bool { requests.contains { if case .script = $0 { true } else { false } } }
+    var hasListings: Bool { requests.contains(where: \.isListing) }
 
     package init(checks: [CacheCheck] = [], requests: [CacheRequest]) {
         self.checks = checks

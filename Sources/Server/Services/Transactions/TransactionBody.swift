@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Synchronization
+import SynclineAccessCore
 import SynclineCacheCore
 import SynclineLoopSupport
 import SynclinePorts
@@ -81,7 +82,7 @@ final class TransactionBody {
             case .ended(let reply): add(.scripted(reply))
             case .worked(let steps): work += steps
             case .needs(let keys): return .needs(keys)
-            case .asks(let request): return .asks(request)
+            case .asks(let request): return ask(request, on: &overlay)
             case .consults(let question): return .consults(question)
             }
             return nil
@@ -98,12 +99,29 @@ final class TransactionBody {
             }
             return nil
         }
+        if request.isListing { return ask(request, on: &overlay) }
         if !knowsKeys, case let missing = overlay.missing(for: request), !missing.isEmpty { return .needs(missing) }
         if let question = overlay.consultation(for: request) { return .consults(question) }
         let result = overlay.perform(request, isUse: !transaction.looks.contains(results.count))
         if !overlay.isWithinRequest { add(shownPart(of: result, at: results.count)) }
         return nil
     }
+
+    @inline(never) private func ask(_ request: CacheRequest, on overlay: inout TransactionOverlay)
+        -> TransactionRunner.Stop?
+    {
+        guard let result = overlay.list(request, showing: mayRead) else { return .asks(request) }
+        answer(request, with: result, on: &overlay)
+        return nil
+    }
+
+    /// Goes on with the answer to what it has asked about the cluster.
+    func answer(_ request: CacheRequest, with result: CacheResult, on overlay: inout TransactionOverlay) {
+        let amended = overlay.amend(result, to: request, showing: mayRead)
+        if let runningScript { runningScript.answer(amended) } else { add(amended) }
+    }
+
+    func mayRead(_ key: CacheKey) -> Bool { host?.accessContext.login.may(.cache(.read, key)) == true }
 
     /// Performs the requests on an overlay with a source. Returns false if they have not come to their end.
     /// - Parameter isEnough: Whether a pipeline is to end with the command that has just ended.

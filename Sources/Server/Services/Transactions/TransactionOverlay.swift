@@ -2,7 +2,7 @@
 package import SynclineCacheCore
 import SynclineCollectionCore
 import SynclineEncryption
-import SynclinePorts
+package import SynclinePorts
 import SynclinePrimitives
 
 /// The keys of a transaction as its requests see them, from which the steps of a `CacheTransaction` are made.
@@ -36,6 +36,8 @@ package struct TransactionOverlay {
     private var beginsByAdding = false
     /// The bytes that the lines take beside their values.
     private(set) var lineBytes = 0
+    /// The changes of collections that the drafts keep for the commit.
+    private(set) var editCount = 0
     let encryption: EncryptingCachePort?
     /// The messages that leave after the commit, and their number at the savepoint.
     private var messages: [ChannelMessage] = []
@@ -64,6 +66,9 @@ package struct TransactionOverlay {
 
     /// Whether it has needed more than its source has, so that nothing of what it has performed counts.
     var lacksKey: Bool { hasMissed || !consultations.unanswered.isEmpty }
+
+    /// The source, if the transaction runs at its leader.
+    package var leader: (any LeaderKeys)? { source as? any LeaderKeys }
 
     var keys: [CacheKey] { places.keys }
     var usedKeys: [CacheKey] { ownKeys { $0.isUsed } }
@@ -130,16 +135,17 @@ package struct TransactionOverlay {
         bytes += read.bytes
         if source == nil, read.collection?.isStub == true { consultations.hasStubs = true }
         lines[place].base = read
-        lines[place].draft = KeyDraft(
+        var draft = KeyDraft(
             value: read.value,
             version: read.version,
             remaining: read.remaining,
             collection: read.collection
         )
-        lines[place].draft.keepsEffect = source != nil
-        if sweep?.isRemoved(lines[place].key) == true { lines[place].draft = KeyDraft() }
+        draft.keepsEffect = source != nil
+        if sweep?.isRemoved(lines[place].key) == true { draft = KeyDraft() }
         // A rollback must not bring back the draft from before the key was known.
-        if saved?.isEmpty == false { saved?[place] = nil }
+        if saved?.isEmpty == false, saved?[place]?.isChanged == false { saved?[place] = draft }
+        if !lines[place].draft.isChanged { lines[place].draft = draft }
     }
 
     mutating func forward(_ keys: [CacheKey]) {
@@ -169,18 +175,6 @@ package struct TransactionOverlay {
     func hasRemoved(_ key: CacheKey) -> Bool {
         sweep?.isRemoved(key) == true
             || places[key].map { lines[$0].draft.isChanged && lines[$0].draft.current.value == nil } == true
-    }
-
-    /// Notes a list of the cluster's keys for the sweep, and adds the created keys to the answer to KEYS.
-    mutating func amend(_ result: CacheResult, to request: CacheRequest, showing isShown: (CacheKey) -> Bool)
-        -> CacheResult
-    {
-        if case .page(let page) = result { sweep?.note(page.keys) }
-        guard case .keys(let pattern, let database) = request, case .keys(let keys) = result else { return result }
-        sweep?.note(keys)
-        let written = lines.filter { $0.draft.isChanged && $0.draft.current.value != nil }.map(\.key)
-            .filter { $0.database == database && pattern.matches($0.name) && isShown($0) }
-        return written.isEmpty ? result : .keys((keys + written).distinct)
     }
 
     /// Counts work that takes as long as to copy so many bytes.
@@ -398,7 +392,8 @@ package struct TransactionOverlay {
         }
         bytes += lines[place].draft.changedBytes - before
         touchedBytes += lines[place].draft.current.value?.count ?? 0
-        if let inner, case .collection(let found, _) = answer {
+        if let inner, case .collection(let found, let isChange) = answer {
+            if isChange { editCount += 1 }
             touchedBytes += inner.work(answering: found, on: lines[place].draft.current.collection)
             if inner.returnsMembers { hasListedMembers = true }
         }

@@ -29,7 +29,6 @@ struct TransactionPlan {
             return
         }
         forwarded = written.keys
-
         read = (transaction.checks.map(\.key) + consulted.filter { !written.contains($0) }).distinct
     }
 
@@ -46,7 +45,6 @@ struct TransactionPlan {
         guard requests.count <= ConvoyLimits.memberRequests, named.count <= ConvoyLimits.memberKeys else {
             return false
         }
-
         guard !forwarded.isEmpty else {
             return requests.contains {
                 switch $0 {

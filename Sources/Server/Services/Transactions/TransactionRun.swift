@@ -46,7 +46,7 @@ final class TransactionRun {
     var unpeeked: [CacheKey] = []
     /// The key at which it was last overtaken.
     private var lost: CacheKey?
-    /// The number of times that a script has listed keys, and whether it has then begun anew with a `KeySweep`.
+    /// The number of times that it has listed keys, and whether a script has then begun anew with a `KeySweep`.
     var listings = 0
     private(set) var isSweeping = false
     /// Whether the sweep's keys have been removed ahead of the commit.
@@ -168,7 +168,6 @@ final class TransactionRun {
         attempts += 1
         body.restart()
         guard !joinConvoy() else { return }
-
         guard attempts > 1 else { return LoneAttempt(of: self).begin() }
         let keys = (body.plan.named + usedKeys).distinct.prefix(service.port.maxTransactionKeys)
         // A long attempt is too costly to be lost once more.
@@ -206,7 +205,11 @@ final class TransactionRun {
             let what = script == nil ? "transaction" : "script"
             throw Problem(.invalid, "the \(what) ran for more than \(limit); nothing was done").asOwnLimit
         }
-        do { try reserve(bytes + programBytes + (script?.usedMemory ?? 0)) } catch { throw Problem(error) }
+        let wanted = bytes + programBytes + (script?.usedMemory ?? 0)
+        do { try reserve(wanted) } catch {
+            let shortfall = service.budget.shortfall(of: wanted + body.transaction.keptBytes)
+            throw shortfall.isTemporary ? Problem(shortfall) : Problem(shortfall).asOwnLimit
+        }
     }
 
     private func reserve(_ bytes: Int) throws(Shortfall) {
@@ -219,12 +222,15 @@ final class TransactionRun {
         host?.store.runningBytes.subtract(exchange(&reservation, with: Reservation()).bytes, ordering: .relaxed)
     }
 
-    /// Begins anew when there is room for twice what it had. It keeps nothing meanwhile, so that the others can end.
+    /// Begins anew when there is room for twice what it had. It keeps only its queued commands meanwhile. If those are
+    /// many it gives up sooner, since the others may be waiting for their room.
     func awaitRoom(for bytes: Int? = nil, else problem: Problem) {
-        let wanted = bytes ?? min(2 * reservation.bytes + Self.patientBytes, service.budget.limit * 3 / 4)
+        let kept = body.transaction.keptBytes
+        let wanted = bytes ?? min(2 * reservation.bytes + Self.patientBytes, (service.budget.limit - kept) * 3 / 4)
+        let end = kept < service.budget.limit / 8 ? latestDeadline : deadline
         giveUpRoom()
         service.loop.assumeIsolated().scheduleTask(in: Self.roomPause) { [self] in
-            guard service.loop.now < latestDeadline else { return answer(.failed(problem)) }
+            guard service.loop.now < end else { return answer(.failed(problem)) }
             guard (try? reserve(wanted)) != nil else { return awaitRoom(for: wanted, else: problem) }
             extendDeadline()
             attempts -= 1
@@ -299,7 +305,6 @@ final class TransactionRun {
             timeout: service.timeout,
             attempt: attempts
         )
-
         ticket.hasGuesses = hasGuesses
         ticket.hasChecks = !body.transaction.checks.isEmpty
         ticket.needsValues = !body.plan.isForwarded

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclinePorts
+import SynclineReplica
+
+/// A client's page of `SCAN`, while it is being gathered from the pages of slots.
+struct PageWalk {
+    /// Each slot may be a round trip, so this bounds the time of a page.
+    private static let slotsPerPage: Int = 16
+
+    /// The page of a slot that is needed next.
+    private(set) var slot: Int
+    private(set) var place: UInt64
+    let count: Int
+    private let cursors: ScanCursors
+    private let first: UInt64
+    private var keys: [CacheKey] = []
+
+    /// Returns nil if the cursor is none of this cluster's.
+    init?(from cursor: UInt64, count: Int, slots: Int) {
+        cursors = ScanCursors(slots: slots)
+        guard let start = cursors.place(cursor) else { return nil }
+        slot = start.slot
+        place = start.place
+        first = cursor
+        self.count = max(0, min(count, Int(CacheQuery.maxScanCount)))
+    }
+
+    /// Takes the slot's page, and returns the client's if that is complete.
+    mutating func add(_ found: [CacheKey], next: UInt64) -> CachePage? {
+        keys += found
+        place = next
+        let after = next == 0 ? cursors.cursor(after: slot) : cursors.cursor(slot, next)
+        // The walk has not come far enough for a client's cursor to tell: it would begin there again.
+        if next != 0, after <= first { return nil }
+        // As in Redis, a page that is large enough for a small database has all its keys.
+        guard next == 0, after != 0, keys.count < count, !(slot + 1).isMultiple(of: Self.slotsPerPage) else {
+            return CachePage(keys: keys, next: after)
+        }
+        slot += 1
+        return nil
+    }
+}
