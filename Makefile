@@ -20,8 +20,6 @@ SEED ?=
 SEEDS ?= 50
 # PROGRAM is a ready program, which the targets that depend on $(BUILT) then use instead of building one.
 PROGRAM ?=
-# OLD is the program from which `make upgrade-run` starts. By default it is built from the oldest release.
-OLD ?= .build-old/syncline-51e23a5
 
 BUILT := $(if $(PROGRAM),,build)
 BINARY := $(or $(PROGRAM),.build/release/syncline)
@@ -116,9 +114,6 @@ sim-coverage: tools ## Print the share of the lines of the engine, storage and t
 old-program: tools ## Build the last release, which the tests of mixed versions need.
 	@scripts/old-program.sh
 
-.build-old/syncline-%: | tools
-	@scripts/old-program.sh $*
-
 ##@ Rewrite files
 .PHONY: format rewrite docs
 
@@ -158,9 +153,9 @@ soak-run: $(BUILT) ## Check that memory and disk stay flat under a mixed load wi
 	@scripts/setup.sh python
 	@$(RUN).soak_run --seconds $(SPAN)
 
-upgrade-run: $(BUILT) $(OLD) ## Upgrade three nodes of the oldest release (or OLD=path) under checked load.
-	@scripts/setup.sh python
-	@SYNCLINE_OLD_BINARY="$(OLD)" $(RUN).upgrade_run
+upgrade-run: $(BUILT) old-program ## Upgrade three nodes of the last release under checked load and BullMQ.
+	@scripts/setup.sh libraries
+	@$(LIBRARY_RUN).upgrade_run
 
 transaction-run: $(BUILT) ## Transfer between keys under faults for SPAN=600 seconds, then count with 100 kills.
 	@scripts/setup.sh libraries
