@@ -128,6 +128,23 @@ struct CommandBatchTests {
         #expect(try talk.heard() == (command == "GET" ? "$-1/$1/1/$-1/" : ":0/:1/:0/"))
     }
 
+    @Test("a long pipeline of misses fetches each line once, a window at a time", arguments: ["GET", "STRLEN"])
+    func longPrefetch(command: String) throws {
+        let talk = try CacheTalk()
+        talk.cache.holds = true
+        talk.cache.lines = []
+        var heard = try talk.say((0..<3_000).map { "\(command) k\($0)" }.joined(separator: "|"))
+        var windows: [Int] = []
+        while !talk.cache.held.isEmpty {
+            windows.append(talk.cache.held.count)
+            for _ in talk.cache.held { talk.cache.complete() }
+            talk.world.loop.advanceTime(by: .milliseconds(1))
+            heard += try talk.heard()
+        }
+        #expect(heard == String(repeating: command == "GET" ? "$-1/" : ":0/", count: 3_000))
+        #expect(windows.reduce(0, +) == 3_000 && windows.count <= 6 && windows.allSatisfy { $0 <= 1_025 }, "\(windows)")
+    }
+
     /// Returns the number of times that the commands wait for a commit, and their answers.
     private func rounds(of commands: String, on talk: CacheTalk) throws -> (count: Int, heard: String) {
         talk.cache.holds = true

@@ -42,6 +42,18 @@ struct LargeRequestTests {
         #expect(try talk.heard() == answers[command])
     }
 
+    @Test("an MGET of many keys is of one moment, and commits only if a key changes", arguments: [false, true])
+    func oneMoment(hasChange: Bool) throws {
+        let talk = try CacheTalk()
+        talk.cache.maxTransactionKeys = 2 * names.count
+        for name in names { talk.cache.store(CacheKey(name), [0x31]) }
+        #expect(try talk.say("MGET \(names.joined(separator: " "))") == "")
+        if hasChange { for name in names { talk.cache.store(CacheKey(name), [0x32]) } }
+        #expect(largestSlice(talk) { talk.cache.calls.count } <= LoopTurns.items + 1)
+        #expect(try talk.heard() == "*5000/" + String(repeating: hasChange ? "$1/2/" : "$1/1/", count: 5_000))
+        #expect(talk.cache.commits.isEmpty != hasChange)
+    }
+
     @Test("a pipeline of slow commands that are answered at once gives way after 8 ms", arguments: [false, true])
     func slowPipeline(hasWaited: Bool) throws {
         let talk = try CacheTalk()

@@ -33,6 +33,8 @@ final class CacheModelPort: CachePort {
     var clock: () -> UInt64
     /// Whether keys that are there, or known to be absent, are hits.
     var hasHits = false
+    /// The keys that have become hits by being read, or nil if none do.
+    var lines: Set<CacheKey>?
     /// Whether this node owns every line in a mode that is not logged.
     var isOwner = false
     var throughKeys: Set<CacheKey> = []
@@ -98,16 +100,20 @@ final class CacheModelPort: CachePort {
     var beforeStamp: () -> Void = {}
     var sharesLines: Bool { true }
 
+    private func isHit(_ key: UnsafeRawBufferPointer) -> Bool {
+        hasHits || lines?.contains(CacheKey([UInt8](key))) == true
+    }
+
     func discount(hits count: Int) { hits -= count }
 
     func stamp(ofHit key: UnsafeRawBufferPointer, at now: Instant) -> HitStamp? {
         beforeStamp()
         let entry = current(CacheKey([UInt8](key)))
-        return hasHits ? HitStamp(version: entry?.version ?? .zero, exists: entry != nil) : nil
+        return isHit(key) ? HitStamp(version: entry?.version ?? .zero, exists: entry != nil) : nil
     }
 
     func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, isUse: Bool, _ body: (CacheHit) -> Void) -> Bool {
-        guard hasHits else { return false }
+        guard isHit(key) else { return false }
         hits += 1
         guard let entry = current(CacheKey([UInt8](key))) else {
             let none = UnsafeRawBufferPointer(start: nil, count: 0)
@@ -146,7 +152,11 @@ final class CacheModelPort: CachePort {
     func read(_ key: CacheKey, _ options: CacheReadOptions, completion: @escaping (CacheReadResult) -> Void) {
         let read = CacheRead(data(key), .shared)
         let failure = failure
-        deliver("read \(key)") { completion(failure.map { .failed($0) } ?? .found(read)) }
+        guard lines?.contains(key) != true else { return completion(.found(read)) }
+        deliver("read \(key)") { [self] in
+            lines?.insert(key)
+            completion(failure.map { .failed($0) } ?? .found(read))
+        }
     }
 
     func write(

@@ -74,4 +74,6 @@ struct BatchState {
     var prefetchedEnd: UInt64 = 0
     /// The number of reads that have counted as misses then, and must not count as hits too.
     var prefetches = 0
+    /// The number of lines that were asked for and have not come.
+    var awaitedLines: Int = 0
 }

@@ -150,16 +150,30 @@ extension RESPConnectionHandler {
 
     /// Asks for the lines of the reads that wait first, so that each is a hit in its turn.
     func prefetchWaitingReads() {
-        guard pipelineOrder != .relaxed, flights.hasOnlyReads, !lacksDatabase, let cache else { return }
+        guard pipelineOrder != .relaxed, flights.hasOnlyReads, !lacksDatabase else { return }
         var number = max(batches.prefetchedEnd, replies.firstWaitingNumber)
         while number < replies.endNumber, case .cache(let call, _) = replies[number].state,
-            case let keys = call.request.readKeys, (1...CacheFlights.maxKeys).contains(keys.count),
-            batches.prefetches < CacheFlights.maxKeys
+            case let keys = call.request.readKeys, !keys.isEmpty,
+            batches.awaitedLines + keys.count <= CacheFlights.maxKeys
         {
-            for key in keys where cache.prefetch(key) { batches.prefetches += 1 }
+            for key in keys { prefetch(key) }
             number += 1
         }
         batches.prefetchedEnd = number
+    }
+
+    /// No read starts until all lines have come. Each would miss just before its own arrives, and take the slow way.
+    private func prefetch(_ key: CacheKey) {
+        guard let cache, !cache.hasLine(of: key), cache.mayRead(key) else { return }
+        batches.prefetches += 1
+        batches.awaitedLines += 1
+        // An answer that is given at once must not begin to advance from within.
+        let wasAdvancing = exchange(&isAdvancing, with: true)
+        cache.prefetch(key) { [self] in
+            batches.awaitedLines -= 1
+            if batches.awaitedLines == 0, entry != nil { goOnAfterAnswer() }
+        }
+        isAdvancing = wasAdvancing
     }
 
     /// Takes back the hits that are owed to a prefetch.
@@ -181,32 +195,30 @@ extension RESPConnectionHandler {
             else { return false }
             // These have been seen before, so a pipeline is searched once and not at each miss.
             if replies.endNumber < batches.prefetchedEnd { return true }
-            guard let count = countReads(in: bytes, from: 0) else { return false }
+            guard hasOnlyReads(bytes, from: 0) else { return false }
             guard flights.hasOnlyReads, !replies.hasWaiting else { return true }
             var position = 0
-            var number = replies.endNumber
-            batches.prefetchedEnd = number + UInt64(min(count, CacheFlights.maxKeys))
-            while number < batches.prefetchedEnd, let read = RESPPlainCommand(bytes, at: position, limits) {
-                if cache.prefetch(CacheKey(read.key, in: database)) { batches.prefetches += 1 }
+            batches.prefetchedEnd = replies.endNumber
+            for _ in 0..<CacheFlights.maxKeys where batches.awaitedLines < CacheFlights.maxKeys {
+                guard let read = RESPPlainCommand(bytes, at: position, limits) else { break }
+                prefetch(CacheKey(read.key, in: database))
                 position = read.end
-                number += 1
+                batches.prefetchedEnd += 1
             }
             return true
         }
     }
 
-    /// Returns the number of commands from that position on, or nil unless all are plain GETs.
-    func countReads(in bytes: UnsafeRawBufferPointer, from start: Int) -> Int? {
+    /// Returns whether all commands from that position on are plain GETs.
+    func hasOnlyReads(_ bytes: UnsafeRawBufferPointer, from start: Int) -> Bool {
         var position = start
-        var count = 0
         while position < bytes.count {
             guard let read = RESPPlainCommand(bytes, at: position, input.parser.limits), read.value == nil,
                 read.key.count <= CacheLimits.keyBytes
-            else { return nil }
+            else { return false }
             position = read.end
-            count += 1
         }
-        return count
+        return true
     }
 }
 

@@ -13,7 +13,7 @@ import SynclineTelemetry
 
 extension RESPConnectionHandler {
     func mayStart(_ next: Ordering, _ call: ParsedCommand) -> Bool {
-        mayStart(next) && flights.allows(call.request)
+        mayStart(next) && batches.awaitedLines == 0 && flights.allows(call.request)
             && (pipelineOrder == .relaxed || flights.keepsOrder(of: call.request, needsOrder: needsOrder(call)))
     }
 

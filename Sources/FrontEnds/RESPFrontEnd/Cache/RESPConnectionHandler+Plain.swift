@@ -220,7 +220,7 @@ extension RESPConnectionHandler {
                 pipelineOrder != .strict, !flights.isOrdered,
                 case let order = Ordering(.cache, of: ""), mayStart(order), let cache,
                 case let isAlone = needsOrder(first, cache),
-                !isAlone || replies.isEmpty && countReads(in: bytes, from: first.end) != nil,
+                !isAlone || replies.isEmpty && hasOnlyReads(bytes, from: first.end),
                 takeWindow(bytes: min(bytes.count, max(first.end, Self.runBytes)))
             else { return false }
             let most = min(

@@ -223,11 +223,9 @@ package final class CacheCaller {
         key.bytes.withUnsafeBytes { port.stamp(ofHit: $0, at: port.hitTime()) != nil }
     }
 
-    /// Asks for the line of a key that is about to be read. Returns whether that was needed, and has counted as a miss.
-    package func prefetch(_ key: CacheKey) -> Bool {
-        guard !hasLine(of: key), mayRead(key) else { return false }
-        port.read(key, CacheReadOptions(timeout: service.timeout)) { _ in }
-        return true
+    /// Asks for the line of a key that is about to be read. That counts as its miss.
+    package func prefetch(_ key: CacheKey, completion: @escaping () -> Void) {
+        port.read(key, CacheReadOptions(timeout: service.timeout)) { _ in completion() }
     }
 
     /// Returns the lookups outside transactions since the last call.

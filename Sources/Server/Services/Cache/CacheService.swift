@@ -154,16 +154,19 @@ package final class CacheService {
         let oneByOne = { ReadBatch(self, keys, keepsValues: keepsValues, completion).begin() }
         guard (2...port.maxTransactionKeys).contains(keys.count) else { return oneByOne() }
         guard keys.count <= EntrySize.largest.keys else {
-            return run(RequestTransaction(requests: [.readMany(keys)]), nil) { result in
-                switch result {
-                case .transacted(let done):
-                    completion(
-                        result.weight <= Self.readBytes || !keepsValues ? done.results[0] : .failed(.tooManyReadBytes)
-                    )
-                case .failed(let problem) where problem.kind == .tooLarge: oneByOne()
-                default: completion(result)
+            // A transaction of so many keys goes through the log, and takes them from the nodes that own them.
+            let transact = { [self] in
+                run(RequestTransaction(requests: [.readMany(keys)]), nil) { result in
+                    switch result {
+                    case .transacted(let done):
+                        let fits = result.weight <= Self.readBytes || !keepsValues
+                        completion(fits ? done.results[0] : .failed(.tooManyReadBytes))
+                    case .failed(let problem) where problem.kind == .tooLarge: oneByOne()
+                    default: completion(result)
+                    }
                 }
             }
+            return ReadBatch(self, keys, keepsValues: keepsValues, ifChanged: transact, completion).begin()
         }
         port.consistentRead(keys, timeout: timeout) { result in
             switch result {

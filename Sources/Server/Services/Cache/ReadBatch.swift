@@ -9,7 +9,9 @@ final class ReadBatch {
     private let keys: [CacheKey]
     private let keepsValues: Bool
     private let completion: (CacheResult) -> Void
+    private let ifChanged: (() -> Void)?
     private var reads: [CacheRead]
+    private var isSecondPass = false
     private var begun = 0
     private var finished = 0
     private var bytes = 0
@@ -19,13 +21,17 @@ final class ReadBatch {
     private var hasEnded = false
 
     /// - Parameter keepsValues: If not, each value that exists is answered as an empty one.
+    /// - Parameter ifChanged: With it all keys are read twice, and it is called in place of `completion` if one has
+    ///   changed. Otherwise the values existed together, between the two passes.
     init(
         _ service: CacheService,
         _ keys: [CacheKey],
         keepsValues: Bool = true,
+        ifChanged: (() -> Void)? = nil,
         _ completion: @escaping (CacheResult) -> Void
     ) {
         (self.service, self.keys, self.keepsValues, self.completion) = (service, keys, keepsValues, completion)
+        self.ifChanged = ifChanged
         reads = Array(
             repeating: CacheRead(value: nil, version: .zero, remaining: nil, state: .invalid),
             count: keys.count
@@ -54,6 +60,9 @@ final class ReadBatch {
         guard !hasEnded else { return }
         switch result {
         case .failed(let failure): return end(.failed(Problem(failure)))
+        case .found(let read) where isSecondPass:
+            slice.count(bytes: read.data.bytes)
+            guard read.data.isSame(as: reads[index].data) else { return end(nil) }
         case .found(var read):
             slice.count(bytes: read.data.bytes)
             read.collection = read.collection?.stub
@@ -64,12 +73,17 @@ final class ReadBatch {
             reads[index] = read
         }
         finished += 1
-        if finished == keys.count { return service.finish(keys.count) { self.end(.reads(self.reads)) } }
+        if finished == keys.count {
+            guard ifChanged != nil, !isSecondPass else {
+                return service.finish(keys.count) { self.end(.reads(self.reads)) }
+            }
+            (begun, finished, isSecondPass) = (0, 0, true)
+        }
         begin()
     }
 
-    private func end(_ result: CacheResult) {
+    private func end(_ result: CacheResult?) {
         (hasEnded, reads, reservation) = (true, [], Reservation())
-        completion(result)
+        if let result { completion(result) } else { ifChanged?() }
     }
 }
