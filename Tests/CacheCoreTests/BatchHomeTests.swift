@@ -34,6 +34,24 @@ struct BatchHomeTests {
         #expect(world.state.digest == world.follower.digest)
     }
 
+    @Test("a transaction has the owners of all keys that it reads asked at once, and waits for them")
+    func recalls() throws {
+        var world = BatchHome()
+        let keys = ["a", "b", "c"].map { CacheKey($0) }
+        for key in keys { world.request(.read(key, number: 1), from: 2) }
+        _ = world.heard()
+        let id = RequestID(origin: 1, number: 1)
+        let call = TransactionCall(
+            id: id,
+            from: NodeID(1),
+            .share(TransactionID(origin: 1, number: 1), keys, waits: true)
+        )
+        world.step { $0.receive(call, known: nil, $1, into: &$2) }
+        #expect(world.heard() == "ask 2; ask 2; ask 2" && world.home.transactions.groups[id]?.taken == 0)
+        world.acknowledge()
+        #expect(world.heard() == "" && world.home.transactions.groups[id]?.isHeld == true)
+    }
+
     @Test("a batch waits for the copies of what it has changed, and so do those that depend on it, but no others")
     func invalidations() throws {
         var world = try withCopy()

@@ -226,7 +226,7 @@ extension WorldHash {
         case .evict(let version):
             add(5 as UInt64)
             add(version)
-        case .group, .prepared, .batch: invariantFailure("this world has no commits")
+        case .group, .prepared, .batch, .recall: invariantFailure("this world has no commits")
         }
     }
 }

@@ -75,7 +75,7 @@ extension CacheHome {
             grantRead(work, key, &line, current, mayOwn: false, context, &answer)
             if PlantedBatchBug.uncommittedKeyRead.isPlanted { effects.send += answer.send }
             uncommitted.delay(answer.send, behind: key)
-        case .put, .expire, .evict, .group, .prepared: return false
+        case .put, .expire, .evict, .group, .prepared, .recall: return false
         }
         return true
     }

@@ -37,7 +37,32 @@ extension CacheHome {
         guard !isCrowded || group.waits || leavesOut(group.isReader ? .readersWait : .preparesWait) else {
             return setStage(id, .failed(.answer(.crowded)))
         }
+        if needsRecall(group.keys[group.taken], at: place) { recallAhead(of: group, by: own, context, &effects) }
         accept(work, key, context, &effects)
+    }
+
+    private func needsRecall(_ wanted: HomeGroup.Key, at place: Slot) -> Bool {
+        !wanted.isWritten && directory[place].isExclusive && directory[place].isAtRest
+    }
+
+    /// Asks the owners of the group's next keys to share them. One after the other, each would take a round trip.
+    private mutating func recallAhead(
+        of group: HomeGroup,
+        by own: CacheMember,
+        _ context: HomeContext,
+        _ effects: inout HomeEffects
+    ) {
+        for later in group.keys.dropFirst(group.taken + 1).prefix(HomeGroup.recalledKeys) {
+            guard let place = directory.find(later.key), needsRecall(later, at: place), !directory[place].isSilent,
+                serves(later.key), !uncommitted.contains(later.key), let current = context.store.current(later.key)
+            else { continue }
+            withLine(place) { home, key, line in
+                home.forgetRemoved(&line)
+                guard let owner = line.holders.first?.member else { return }
+                let recall = home.sharing(owner, HomeWork(from: own, kind: .recall), key, current, context)
+                home.ask(recall, key, &line, &effects)
+            }
+        }
     }
 
     /// Whether the work is of another transaction, whose end may depend on the one that asks.
@@ -47,7 +72,7 @@ extension CacheHome {
         case .group(let id) where asker.isReader && transactions.groups[id]?.isReader == true: false
         case .group(let id): id != asker.call.id && transactions.groups[id]?.endsByItself == false
         case .prepared(let id): transactions.prepared[id]?.isEnding != true
-        case .read, .write, .put, .expire, .evict, .batch: false
+        case .read, .write, .put, .expire, .evict, .batch, .recall: false
         }
     }
 

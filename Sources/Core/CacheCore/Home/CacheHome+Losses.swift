@@ -40,7 +40,7 @@ extension HomeWork {
         switch kind {
         case .read, .group: true
         case .write(let write): write.answersWithoutChange(current, stamp) != nil
-        case .put, .expire, .evict, .prepared, .batch: false
+        case .put, .expire, .evict, .prepared, .batch, .recall: false
         }
     }
 

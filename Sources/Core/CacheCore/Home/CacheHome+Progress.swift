@@ -159,7 +159,7 @@ extension CacheHome {
         case .evict where lineOperation.isPreparation: line.queue.insert(work, at: 0)
         case .evict: break
         case .group, .batch: line.queue.insert(work, at: 0)
-        case .prepared: break
+        case .prepared, .recall: break
         }
     }
 
@@ -295,7 +295,7 @@ extension CacheHome {
         case .write(let write): refuse(write.id, key, work.from, reason, &effects)
         case .read(let number, _):
             effects.send.append((work.from, .refused(key, number: number, isWrite: false, reason)))
-        case .put, .expire, .evict, .group, .prepared, .batch: break
+        case .put, .expire, .evict, .group, .prepared, .batch, .recall: break
         }
     }
 

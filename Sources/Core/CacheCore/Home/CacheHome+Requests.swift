@@ -134,7 +134,7 @@ extension CacheHome {
             effects.send.append((work.from, .refused(key, number: number, isWrite: false, Self.crowded)))
         case .write(let write): refuse(write.id, key, work.from, Self.crowded, &effects)
         case .group, .batch: refuse(work, key, Self.crowded, &effects)
-        case .put, .expire, .evict, .prepared: conclude(work)
+        case .put, .expire, .evict, .prepared, .recall: conclude(work)
         }
     }
 
@@ -218,7 +218,7 @@ extension CacheHome {
         switch work.kind {
         case .write(let write): write.payload.needsCurrent
         case .group(let id): transactions.groups[id]?.awaits(key)?.needsCurrent ?? false
-        case .read, .put, .expire, .evict, .prepared, .batch: true
+        case .read, .put, .expire, .evict, .prepared, .batch, .recall: true
         }
     }
 
@@ -249,7 +249,7 @@ extension CacheHome {
         case .group(let id): take(work, for: id, key, &line, current, context, &effects)
         case .evict(let version): evict(version, work, key, &line, current, context, &effects)
         case .batch: reserve(&line, of: key, for: work, context, &effects)
-        case .expire, .prepared: break
+        case .expire, .prepared, .recall: break
         }
     }
 

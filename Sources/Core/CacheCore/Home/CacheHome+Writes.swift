@@ -78,7 +78,7 @@ extension CacheHome {
                 // A writer reads its old value until it is answered, which may be after a subscriber has heard.
                 case .write(let write): line.gid(of: work.from) == write.gid && !feeds.covers(key)
                 case .put: true
-                case .read, .expire, .evict, .group, .prepared, .batch: false
+                case .read, .expire, .evict, .group, .prepared, .batch, .recall: false
                 }
             if keepsOwn { others.removeAll { $0 == work.from } }
             lineOperation.targets = others

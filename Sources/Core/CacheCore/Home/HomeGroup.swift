@@ -48,6 +48,9 @@ struct HomeGroup: Sendable {
         var needsCurrent: Bool
     }
 
+    /// The most keys whose owners are asked at once.
+    static let recalledKeys: Int = 1_024
+
     let call: TransactionCall
     let keys: [Key]
     var stage = Stage.gathering

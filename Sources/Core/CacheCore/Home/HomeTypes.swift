@@ -206,6 +206,8 @@ struct HomeWork: Sendable {
         case prepared(TransactionID)
         /// This batch has met the line taken, and runs again when its turn has come.
         case batch(RequestID)
+        /// The home's own: the owner is to share a line that a group is about to read. It never waits in a queue.
+        case recall
     }
 
     var from: CacheMember
