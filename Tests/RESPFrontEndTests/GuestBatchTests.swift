@@ -24,6 +24,20 @@ struct GuestBatchTests {
         }
     }
 
+    @Test("pipelined reads that lose their lines go as one batch", arguments: ["GET", "STRLEN"])
+    func lostLines(command: String) throws {
+        let talk = try CacheTalk()
+        lead(talk.world)
+        talk.cache.holds = true
+        var heard = try talk.say((0..<100).map { "\(command) k\($0)" }.joined(separator: "|"))
+        for _ in 0..<3 {
+            for _ in talk.cache.held { talk.cache.complete() }
+            heard += try talk.heardLater()
+        }
+        #expect(heard == String(repeating: command == "GET" ? "$-1/" : ":0/", count: 100))
+        #expect(talk.cache.calls.count { $0 == "batch" } == 1)
+    }
+
     @Test(
         "every kind of request answers as it does one by one",
         arguments: [

@@ -6,7 +6,7 @@ import SynclineServices
 /// Waiting commands of one connection that take effect together, as one transaction. That keeps their order across
 /// keys, and costs them one commit.
 ///
-/// It ends with its last write. Later reads are better off with the node's lines, once it has been answered.
+/// It ends with its last write. Later reads are better off with the node's lines, unless those do not last.
 struct CommandBatch {
     enum Member {
         case command(ParsedCommand, CommandID)
@@ -26,20 +26,20 @@ struct CommandBatch {
     private(set) var members: [Entry] = []
     /// The bytes that its writes need of the commit window.
     private(set) var bytes = 0
-    /// The number of members up to the last write.
+    /// The number of members up to the last that needs a batch.
     private var count = 0
     private var requestCount = 0
 
     init(expecting count: Int) { members.reserveCapacity(min(count, Self.maxRequests)) }
 
     /// Returns false if there is no room.
-    mutating func add(_ member: Member, in slot: UInt64, bytes: Int, isWrite: Bool) -> Bool {
+    mutating func add(_ member: Member, in slot: UInt64, bytes: Int, needsBatch: Bool) -> Bool {
         let requests = if case .exec(let execution) = member { execution.transaction.requests.count } else { 1 }
         guard requestCount + requests <= Self.maxRequests, self.bytes + bytes <= Self.maxBytes else { return false }
         members.append(Entry(slot: slot, member: member))
         requestCount += requests
         self.bytes += bytes
-        if isWrite { count = members.count }
+        if needsBatch { count = members.count }
         return true
     }
 
@@ -72,6 +72,8 @@ struct BatchState {
     var aloneEnd: UInt64 = 0
     /// The lines of the reads before this slot have been asked for.
     var prefetchedEnd: UInt64 = 0
+    /// The reads before this slot have lost lines, and go as a batch.
+    var rereadEnd: UInt64 = 0
     /// The number of reads that have counted as misses then, and must not count as hits too.
     var prefetches = 0
     /// The number of lines that were asked for and have not come.

@@ -22,10 +22,10 @@ extension RESPConnectionHandler {
         }
     }
 
-    /// Returns whether a write that has just been parsed is to wait for the commands that have come with it.
+    /// Returns whether a command that has just been parsed is to wait for those that have come with it.
     func awaitsBatch(_ call: ParsedCommand, as id: CommandID) -> Bool {
-        pipelineOrder != .relaxed && input.parser.bufferedBytes > 0 && id.has([.write, .runsScript])
-            && suitsBatch(call)
+        pipelineOrder != .relaxed && input.parser.bufferedBytes > 0
+            && (id.has([.write, .runsScript]) || hasLostLine(call, in: replies.endNumber)) && suitsBatch(call)
     }
 
     private func suitsBatch(_ call: ParsedCommand) -> Bool {
@@ -37,9 +37,12 @@ extension RESPConnectionHandler {
     /// Returns the batch with which the waiting commands begin, if there is one. Nothing may be in flight.
     func nextBatch() -> CommandBatch? {
         let first = replies.firstWaitingNumber
-        guard replies.waitingCount > 1, !replies.hasInFlight, first >= batches.aloneEnd, !lacksDatabase,
-            maySharePlace(of: replies[first].state, in: first)
-        else { return nil }
+        guard replies.waitingCount > 1, !replies.hasInFlight, !lacksDatabase else { return nil }
+        if case .cache(let call, _) = replies[first].state, hasLostLine(call, in: first) {
+            batches.rereadEnd = batches.prefetchedEnd
+            batches.aloneEnd = first
+        }
+        guard first >= batches.aloneEnd, maySharePlace(of: replies[first].state, in: first) else { return nil }
         var batch = CommandBatch(expecting: replies.waitingCount)
         var number = first
         while number < replies.endNumber, add(number, to: &batch) { number += 1 }
@@ -74,13 +77,15 @@ extension RESPConnectionHandler {
             let isWrite = mayWrite(call, as: slot.id)
             // NOLOOP could not tell the client's own write from a change of what the same commit has shown it.
             guard isWrite || tracker?.terms.isNoLoop != true else { return false }
-            return batch.add(.command(call, slot.id), in: number, bytes: slot.writtenBytes, isWrite: isWrite)
+            let needsBatch = isWrite || number < batches.rereadEnd
+            return batch.add(.command(call, slot.id), in: number, bytes: slot.writtenBytes, needsBatch: needsBatch)
         case .exec(let queued?):
             guard queued.suitsBatch, watched.checks.isEmpty, !watched.isBroken else { return false }
             replies.setState(.planned(planAtOnce(queued, in: number), queued), of: number)
             return add(number, to: &batch)
         case .planned(let execution, let queued):
-            return execution.suitsBatch && batch.add(.exec(execution), in: number, bytes: queued.bytes, isWrite: true)
+            return execution.suitsBatch
+                && batch.add(.exec(execution), in: number, bytes: queued.bytes, needsBatch: true)
         default: return false
         }
     }
@@ -176,6 +181,13 @@ extension RESPConnectionHandler {
         isAdvancing = wasAdvancing
     }
 
+    /// Returns whether the line of a read has gone again before its turn. Others write these keys, so the rest of its
+    /// window goes as a batch, and does not take a round trip for each.
+    private func hasLostLine(_ call: ParsedCommand, in slot: UInt64) -> Bool {
+        slot < batches.prefetchedEnd && slot >= batches.rereadEnd && batches.awaitedLines == 0
+            && call.request.readKeys.contains { cache?.hasLine(of: $0) == false }
+    }
+
     /// Takes back the hits that are owed to a prefetch.
     func discountPrefetched(hits count: Int) {
         let owed = min(count, batches.prefetches)
@@ -194,7 +206,7 @@ extension RESPConnectionHandler {
                 first.key.count <= CacheLimits.keyBytes, cache.isLogged(CacheKey(first.key, in: database))
             else { return false }
             // These have been seen before, so a pipeline is searched once and not at each miss.
-            if replies.endNumber < batches.prefetchedEnd { return true }
+            if replies.endNumber < batches.prefetchedEnd { return batches.awaitedLines > 0 || !replies.hasWaiting }
             guard hasOnlyReads(bytes, from: 0) else { return false }
             guard flights.hasOnlyReads, !replies.hasWaiting else { return true }
             var position = 0

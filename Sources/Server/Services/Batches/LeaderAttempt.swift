@@ -65,7 +65,8 @@ final class LeaderAttempt: Batch {
         return true
     }
 
-    /// What only reads keys by their names is better off with the node's lines, which make its next run a hit.
+    /// What only reads keys by their names is better off with the node's lines, which make its next run a hit. A
+    /// pipeline of such reads has tried that.
     private static func suitsLeader(_ body: TransactionBody, hasWritten: Bool) -> Bool {
         let transaction = body.transaction
         guard transaction.requests.count + transaction.checks.count <= BatchLimits.requests else { return false }
@@ -83,7 +84,7 @@ final class LeaderAttempt: Batch {
             guard let host = body.host, case .success(let program)? = body.programs[place] else { return false }
             mayWrite = mayWrite || !call.isReadOnly && !program.isReadOnly && !host.store.isReader(program)
         }
-        return mayWrite && bytes <= BatchLimits.bytes
+        return (mayWrite || !transaction.commandEnds.isEmpty) && bytes <= BatchLimits.bytes
     }
 
     var hasPops: Bool { !body.transaction.lonePops.isEmpty }
