@@ -10,7 +10,7 @@ from support.upgrade import check_nothing_is_halted, rolling_upgrade, start_old,
 
 from .workers import JOBS, programs, variables
 
-JOBS_OF_A_STEP = 4_000
+JOBS_OF_A_STEP = 2_000
 
 
 @contextlib.contextmanager
