@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import NIOCore
 import NIOEmbedded
 import SynclineAccessCore
+import SynclinePrimitives
 import Testing
 
 @testable import SynclineCacheCore
@@ -59,6 +61,33 @@ struct GuestBatchTests {
             .joined()
         #expect(try talk.say(commands) + talk.heardLater() == expected)
         #expect(talk.cache.calls == ["batch"])
+    }
+
+    @Test("messages leave from the shard's loop, whichever client's loop gets to its answer first")
+    func messages() throws {
+        let world = CacheWorld()
+        let (services, budget) = (world.services, world.services.configuration.budget)
+        let listener = try CacheTalk(world)
+        try listener.say("SUBSCRIBE news")
+        lead(world)
+        let cache = NIOLoopBound(world.cache, eventLoop: world.loop)
+        var ports = CachePorts(world.cache)
+        ports.router = TransactionRouter(shardLoops: [world.loop]) { _ in CachePorts(cache.value) }
+        let loops = [EmbeddedEventLoop(), EmbeddedEventLoop()]
+        var answered: [String] = []
+        for (loop, text) in zip(loops, ["1", "2"]) {
+            let (shared, access) = (services.scripts.loop(loop, budget), AccessContext(services.authenticator))
+            let message = ChannelMessage(channel: Array("news".utf8), payload: Array(text.utf8))
+            CacheService(ports, timeout: .milliseconds(5_000), loop: loop, budget: budget).run(
+                RequestTransaction(requests: [.write(CacheKey("a"), .add(1), .init()), .publish(message)]),
+                ScriptHost(services.scripts, loop: shared, accessContext: access, context: services)
+            ) { _ in answered.append(text) }
+        }
+        #expect(world.cache.calls.isEmpty)
+        world.loop.run()
+        for loop in loops.reversed() { loop.run() }
+        #expect(answered == ["2", "1"])
+        #expect(try listener.heardLater() == "*3/$7/message/$4/news/$1/1/*3/$7/message/$4/news/$1/2/")
     }
 
     @Test("the leader holds a script to the grants of its caller")

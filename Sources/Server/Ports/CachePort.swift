@@ -61,8 +61,8 @@ package protocol CachePort: AnyObject {
     /// Returns the shard whose leader may be able to run a batch that names these keys.
     func shardForBatch(of keys: @autoclosure () -> [CacheKey]) -> ShardID?
 
-    /// The batch takes effect once at most, and as a whole. If it has pops and its outcome is `unknown`,
-    /// `completion` is called a second time when that outcome has been found out.
+    /// Call it on the shard's loop. The batch takes effect once at most, and as a whole. If it has pops and its outcome
+    /// is `unknown`, `completion` is called a second time when that outcome has been found out.
     func submit(_ batch: any Batch, to shard: ShardID, timeout: Interval, completion: @escaping (BatchResult) -> Void)
 
     /// Reads the keys as they all were at one moment. It is refused only if they keep changing and cannot be held.

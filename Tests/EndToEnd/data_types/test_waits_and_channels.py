@@ -113,9 +113,11 @@ def test_a_transaction_publishes_once_and_only_if_it_commits(cluster):
 @pytest.mark.parametrize("place", [0, 1, 2], ids=["one thread", "I/O threads", "two loops"])
 def test_the_messages_of_a_node_s_scripts_have_the_order_of_their_commits(cluster, place):
     listener, clients = subscriber(cluster[3], "SUBSCRIBE", "count"), [cluster[place].resp() for _ in range(8)]
-    for client in clients * 50:
-        client.send("EVAL", "redis.call('PUBLISH', 'count', redis.call('INCR', KEYS[1]))", 1, "count")
-    same([int(listener.reply()[2]) for _ in range(400)], list(range(1, 401)))
+    # Short rounds have many commits that clients of different threads share.
+    for first in range(1, 3_200, 16):
+        for client in clients * 2:
+            client.send("EVAL", "redis.call('PUBLISH', 'count', redis.call('INCR', KEYS[1]))", 1, "count")
+        same([int(listener.reply()[2]) for _ in range(16)], list(range(first, first + 16)))
 
 
 def test_a_subscriber_that_reads_nothing_is_closed(cluster):

@@ -37,7 +37,7 @@ struct NodeServices {
             loops: context.clientLoops,
             timeout: settings.requestTimeout,
             budget: context.budget,
-            owner: context.keyOwner,
+            shardLoops: context.shardLoops,
             cache: {
                 encrypting?.port(on: $0).map(CachePorts.init(encrypting:))
                     ?? CachePorts(plain: context.cachePort(on: $0))

@@ -212,7 +212,7 @@ final class SimProcess: @unchecked Sendable {
                     loops: loops,
                     timeout: timeout,
                     budget: context.budget,
-                    owner: context.keyOwner,
+                    shardLoops: context.shardLoops,
                     cache: { CachePorts(plain: context.cachePort(on: $0)) },
                     port: { [isLate = world.swarm.isApplicationStrict] in
                         isLate ? LateOpenings(context.port(on: $0)) as any RequestPort : context.port(on: $0)

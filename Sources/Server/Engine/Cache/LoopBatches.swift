@@ -9,17 +9,11 @@ import SynclineTelemetry
 
 /// One loop's batches: those that it has sent and that have no answer, and those that its leaders are to run.
 ///
-/// A batch whose leader is on the same loop is never encoded, and its results stay with its sender. They count only if
+/// A batch whose leader is on the same node is never encoded, and its results stay with its sender. They count only if
 /// a leader says that the batch has run with an empty answer, which then was its last run on this loop.
 final class LoopBatches {
     private struct Open {
-        enum Form {
-            case commands(any Batch)
-            /// It has come from another loop of this node.
-            case encoded([UInt8])
-        }
-
-        let form: Form
+        let batch: any Batch
         let completion: (BatchResult) -> Void
     }
 
@@ -39,33 +33,19 @@ final class LoopBatches {
 
     func submit(_ batch: any Batch, to shard: ShardID, until deadline: Instant, _ end: @escaping (BatchResult) -> Void)
     {
-        let token = open.insert(Open(form: .commands(batch), completion: end))
-        let (own, owner) = (loop, loop.cache.owner(shard))
-        guard owner !== own else { return begin(token, shard, deadline, hasPops: batch.hasPops) }
-        own.handOver(to: owner) { [body = batch.encoded(), hasPops = batch.hasPops] owner in
-            let relayed = Open(form: .encoded(body)) { result in
-                owner.handOver(to: own) { $0.cache.batches.end(token, result) }
-            }
-            owner.cache.batches.begin(owner.cache.batches.open.insert(relayed), shard, deadline, hasPops: hasPops)
-        }
-    }
-
-    private func begin(_ token: UInt64, _ shard: ShardID, _ deadline: Instant, hasPops: Bool) {
+        invariant(loop.cache.owner(shard) === loop, "a batch has not moved to the loop of its shard")
+        let token = open.insert(Open(batch: batch, completion: end))
         let now = loop.clock.now()
         loop.cache.step(loop.cache.cache.stripes[Int(shard.rawValue)]) {
-            $0.submitBatch(token: token, deadline: deadline, hasPops: hasPops, now: now, into: &$1)
+            $0.submitBatch(token: token, deadline: deadline, hasPops: batch.hasPops, now: now, into: &$1)
         }
     }
 
     /// Gives the requestor's message its body.
     func filled(_ message: CacheBatch, for home: NodeID) -> CacheBatch {
         guard !message.isInquiry else { return CacheBatch(id: message.id, floor: message.floor, isInquiry: true) }
-        return switch open[message.token]?.form {
-        case .commands(let batch) where home != loop.context.node:
-            CacheBatch(id: message.id, floor: message.floor, body: batch.encoded())
-        case .encoded(let body): CacheBatch(id: message.id, floor: message.floor, body: body)
-        case .commands, nil: message
-        }
+        guard home != loop.context.node, let batch = open[message.token]?.batch else { return message }
+        return CacheBatch(id: message.id, floor: message.floor, body: batch.encoded())
     }
 
     func end(_ token: UInt64, _ result: BatchResult) {
@@ -87,9 +67,7 @@ final class LoopBatches {
     }
 
     private func run(_ batch: CacheBatch, on keys: Keys) -> BatchOutcome? {
-        guard batch.body.isEmpty else { return runner?(batch.body, keys) }
-        guard case .commands(let commands) = open[batch.token]?.form else { return nil }
-        return commands.run(on: keys)
+        batch.body.isEmpty ? open[batch.token]?.batch.run(on: keys) : runner?(batch.body, keys)
     }
 
     private final class Keys: LeaderKeys {

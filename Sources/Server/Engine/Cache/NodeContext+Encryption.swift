@@ -20,10 +20,9 @@ extension NodeContext {
         loop(ofShard: CacheKey.shard(hash: key.hash, count: shardCount)).loop
     }
 
-    /// The same as a function, or nil if the node has one loop.
-    package var keyOwner: (@Sendable (CacheKey) -> any EventLoop)? {
-        guard loops.count > 1 else { return nil }
-        return { self.owner(of: $0) }
+    /// The loop of each shard, or nil if the node has one loop.
+    package var shardLoops: [any EventLoop]? {
+        loops.count > 1 ? (0..<shardCount).map { loop(ofShard: ShardID(UInt16($0))).loop } : nil
     }
 
     /// Tells the peers and the audit trail of the keys that the cipher has now.

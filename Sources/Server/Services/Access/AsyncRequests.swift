@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import NIOCore
 import Synchronization
-package import SynclineCacheCore
 package import SynclineLoopSupport
 package import SynclinePorts
 package import SynclinePrimitives
@@ -17,15 +16,15 @@ package final class AsyncRequests: Sendable {
     /// What another loop asks in one pass, so that a loop of the node is woken once for all of it.
     private let departures = Mutex<[Departure]>([])
     private let queues = QueueServices()
-    private let router: ConvoyRouter?
+    private let router: TransactionRouter?
 
     /// `port` and `cache` give a loop's ports and are called on that loop; `loops` must not be empty.
-    /// - Parameter owner: The loop of each key, if the node has more than one.
+    /// - Parameter shardLoops: The loop of each shard, if the node has more than one loop.
     package init(
         loops: [any EventLoop],
         timeout: Interval = .milliseconds(5_000),
         budget: RequestBudget = RequestBudget(),
-        owner: (@Sendable (CacheKey) -> any EventLoop)? = nil,
+        shardLoops: [any EventLoop]? = nil,
         cache: @escaping @Sendable (any EventLoop) -> CachePorts,
         port: @escaping @Sendable (any EventLoop) -> any RequestPort
     ) {
@@ -35,7 +34,7 @@ package final class AsyncRequests: Sendable {
         self.budget = budget
         self.cache = cache
         self.port = port
-        router = owner.map { ConvoyRouter(owner: $0, ports: cache) }
+        router = shardLoops.map { TransactionRouter(shardLoops: $0, ports: cache) }
     }
 
     func nextLoop() -> any EventLoop {

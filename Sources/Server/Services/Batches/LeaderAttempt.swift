@@ -37,20 +37,19 @@ final class LeaderAttempt: Batch {
 
     // MARK: At the client's node
 
-    /// Returns false, and does nothing, if the transaction is not for a leader. Otherwise `completion` gets the result,
-    /// or nil if the leader has declined.
+    /// Returns nil if the transaction is not for a leader.
     /// - Parameter hasWritten: Whether a script that was expected only to read has turned out to write or to list.
+    static func shard(for body: TransactionBody, on port: any CachePort, hasWritten: Bool) -> ShardID? {
+        suitsLeader(body, hasWritten: hasWritten) ? port.shardForBatch(of: body.transaction.namedKeys) : nil
+    }
+
+    /// Call it on the shard's loop. `completion` gets the result, or nil if the leader has declined.
     static func begin(
         _ body: TransactionBody,
+        at shard: ShardID,
         by service: CacheService,
-        hasWritten: Bool,
         completion: @escaping (CacheResult?) -> Void
-    ) -> Bool {
-        guard suitsLeader(body, hasWritten: hasWritten),
-            let shard = service.port.shardForBatch(of: body.transaction.namedKeys)
-        else {
-            return false
-        }
+    ) {
         if !body.transaction.checks.isEmpty { body.meetChecks(onLinesOf: service.port) }
         let attempt = LeaderAttempt(body, needsVersions: body.host?.needsVersions ?? true)
         var hasEnded = false
@@ -62,7 +61,6 @@ final class LeaderAttempt: Batch {
                 if let popped = done.requests[place].popped(in: done.results[place]) { service.port.putBack(popped) }
             }
         }
-        return true
     }
 
     /// What only reads keys by their names is better off with the node's lines, which make its next run a hit. A
@@ -169,7 +167,7 @@ final class LeaderAttempt: Batch {
     }
 }
 
-/// Runs the batches that other nodes and loops send to the leaders of one loop.
+/// Runs the batches that other nodes send to the leaders of one loop.
 package final class GuestBatches {
     fileprivate let loop: any EventLoop
     private let authenticator: Authenticator

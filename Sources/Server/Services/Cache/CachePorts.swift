@@ -7,8 +7,8 @@ package struct CachePorts {
     let port: any CachePort
     /// The same port, if it encrypts.
     let encryption: EncryptingCachePort?
-    /// The way to the convoys of other loops, if the node has any.
-    var router: ConvoyRouter?
+    /// The way to the other loops, if the node has any.
+    var router: TransactionRouter?
 
     package init(plain port: any CachePort) { (self.port, encryption) = (port, nil) }
 

@@ -19,7 +19,7 @@ package final class CacheService {
 
     let port: any CachePort
     let encryption: EncryptingCachePort?
-    let router: ConvoyRouter?
+    let router: TransactionRouter?
     let timeout: Interval
     let loop: any EventLoop
     let budget: RequestBudget

@@ -188,11 +188,13 @@ extension CacheService {
         let request = CollectionRequest(keys: keys, program: .popFirst(pop))
         var transaction = RequestTransaction(requests: [.collections(request)])
         transaction.lonePops = [0]
-        let body = TransactionBody(transaction, host: host, isUse: true)
-        let isSent = LeaderAttempt.begin(body, by: self, hasWritten: false) { result in
-            if case .transacted(let done) = result { completion(done.results[0]) } else { completion(result) }
+        run(transaction, host, isUse: true) { result in
+            switch result {
+            case .transacted(let done): completion(done.results[0])
+            case .failed(.notRunByLeader): completion(nil)
+            default: completion(result)
+            }
         }
-        if !isSent { completion(nil) }
     }
 
     /// Chooses the key first, because only a batch and a write of one key can be followed to their outcome.

@@ -59,9 +59,10 @@ package final class ScriptHost {
 
     /// Returns a function that makes the same host on the loop that calls it.
     func forOtherLoop(budget: RequestBudget) -> @Sendable (any EventLoop) -> ScriptHost {
-        { [store, accessContext, start, channels] loop in
+        { [store, accessContext, start, channels, needsVersions] loop in
             let host = ScriptHost(store, loop: store.loop(loop, budget), accessContext: accessContext, start: start)
             host.channels = channels
+            host.needsVersions = needsVersions
             return host
         }
     }

@@ -137,6 +137,7 @@ extension Problem {
         .tooLarge,
         "a transaction may read and change \(TransactionRun.maxBytes) bytes of values; nothing was done"
     ).asOwnLimit
+    static let notRunByLeader = Problem.busy("no leader has run the pops")
     static let lateTransaction = Problem(CacheFailure.unavailable(reason: "the keys could not be held in time"))
     static func tooManyReadValues(_ budget: RequestBudget) -> Problem {
         let limit = min(TransactionLimits.bytes, budget.limit)

@@ -16,6 +16,12 @@ import SynclineTelemetry
 /// third on the homes hold the keys for it, first come first served, so that none is overtaken for ever. A short one
 /// makes these attempts in a convoy, and so does a first attempt on a crowded key.
 final class TransactionRun {
+    /// What a transaction has moved to another loop for.
+    enum Way {
+        case batch(ShardID)
+        case convoy
+    }
+
     /// The most bytes that the values that were read and changed, and the results, may have together.
     /// A value that is read counts again when it is returned or written, and replies and conditions come on top.
     static let maxBytes = 2 * TransactionLimits.bytes + 16 << 20
@@ -70,8 +76,8 @@ final class TransactionRun {
 
     deinit { if reservation.bytes > 0 { giveUpRoom() } }
 
-    /// - Parameter hasMoved: Whether it has come from another loop, because this one has the convoys of its keys.
-    func begin(hasMoved: Bool = false) { findPrograms(hasMoved: hasMoved) }
+    /// - Parameter way: It is nil unless another loop has chosen it.
+    func begin(by way: Way? = nil) { findPrograms(for: way) }
 
     private var host: ScriptHost? { body.host }
 
@@ -93,7 +99,7 @@ final class TransactionRun {
             if mayMove, let router = service.router, case let loop = router.loop(for: body.plan.named),
                 loop !== service.loop
             {
-                return router.run(body, by: host, on: loop, from: service, completion: completion)
+                return router.run(body, by: .convoy, on: loop, from: service, completion: completion)
             }
             convoys = host.loop.convoys
         }
@@ -101,33 +107,48 @@ final class TransactionRun {
     }
 
     /// - Parameter counted: The programs whose memory is in `programBytes`.
-    private func findPrograms(hasMoved: Bool, counted: Set<String> = []) {
-        guard let host, !body.programs.isEmpty || body.transaction.hasScripts else {
-            return chooseWay(hasMoved: hasMoved)
-        }
+    private func findPrograms(for way: Way?, counted: Set<String> = []) {
+        guard let host, !body.programs.isEmpty || body.transaction.hasScripts else { return take(way) }
         host.store.programs(for: body.transaction.requests[body.programs.count...], on: service.loop) { [self] found in
             if body.programs.isEmpty { body.programs = found } else { body.programs += found }
-            guard body.programs.count < body.transaction.requests.count else { return chooseWay(hasMoved: hasMoved) }
+            guard body.programs.count < body.transaction.requests.count else { return take(way) }
             var counted = counted
             for case .success(let program)? in found where counted.insert(program.sha).inserted {
                 programBytes += program.byteCount
             }
             do throws(Problem) { try prepareToWait(keeping: 0) } catch { return answer(.failed(error)) }
-            service.turns.take { [counted] in self.findPrograms(hasMoved: hasMoved, counted: counted) }
+            service.turns.take { [counted] in self.findPrograms(for: way, counted: counted) }
         }
     }
 
-    private func chooseWay(hasMoved: Bool) {
-        wasOffered = hasMoved
-        if !beginAtLeader(hasWritten: false) { runAtOwnNode(mayMove: !hasMoved) }
+    private func take(_ way: Way?) {
+        wasOffered = way != nil
+        switch way {
+        case .batch(let shard): offer(to: shard)
+        case .convoy: runAtOwnNode(mayMove: false)
+        case nil: if !beginAtLeader(hasWritten: false) { runAtOwnNode(mayMove: true) }
+        }
     }
 
     /// Returns false, and does nothing, unless the transaction is offered to its leader, which happens once at most.
     func beginAtLeader(hasWritten: Bool) -> Bool {
         guard !wasOffered else { return false }
-        wasOffered = true
-        let isSent = LeaderAttempt.begin(body, by: service, hasWritten: hasWritten) { [self] result in
-            guard let result else { return hasWritten ? attempt() : runAtOwnNode(mayMove: true) }
+        let shard = LeaderAttempt.shard(for: body, on: service.port, hasWritten: hasWritten)
+        wasOffered = shard != nil || hasWritten
+        guard let shard else { return false }
+        if let router = service.router, case let loop = router.loop(of: shard), loop !== service.loop {
+            body.endScript()
+            router.run(body, by: .batch(shard), on: loop, from: service, completion: completion)
+        } else {
+            offer(to: shard)
+        }
+        return true
+    }
+
+    /// What the leader declines stays on this loop, so that its messages keep their place among those of the batches.
+    private func offer(to shard: ShardID) {
+        LeaderAttempt.begin(body, at: shard, by: service) { [self] result in
+            guard let result else { return attempts > 0 ? attempt() : runAtOwnNode(mayMove: false) }
             if case .transacted(let done) = result, !done.hasWritten, done.shown.count <= ConvoyLimits.memberKeys,
                 result.weight <= RequestBudget.unit, let script = body.script
             {
@@ -135,13 +156,11 @@ final class TransactionRun {
             }
             answer(result)
         }
-        if !isSent { wasOffered = hasWritten }
-        return isSent
     }
 
     /// - Parameter mayMove: Whether it goes on at another loop if that has the convoys of its keys.
     private func runAtOwnNode(mayMove: Bool) {
-        guard body.transaction.lonePops.isEmpty else { return answer(.failed(.busy("no leader has run the pipeline"))) }
+        guard body.transaction.lonePops.isEmpty else { return answer(.failed(.notRunByLeader)) }
         body.work = 0
         survey(
             from: 0,

@@ -2,40 +2,41 @@
 import NIOCore
 import Synchronization
 import SynclineCacheCore
+import SynclinePrimitives
 
-/// Takes the transactions of all loops to the loop of their key, so that a node has one convoy for it. Any thread may
-/// use it.
-final class ConvoyRouter: Sendable {
-    private let owner: @Sendable (CacheKey) -> any EventLoop
+/// Takes the transactions of all loops to the loop of their keys. That loop learns of their commits in order, so it
+/// sends their messages in order. Any thread may use it.
+final class TransactionRouter: Sendable {
+    private let shardLoops: [any EventLoop]
     private let ports: @Sendable (any EventLoop) -> CachePorts
     private let hotKeys = Mutex(ContendedKeys())
 
-    init(
-        owner: @escaping @Sendable (CacheKey) -> any EventLoop,
-        ports: @escaping @Sendable (any EventLoop) -> CachePorts
-    ) {
-        self.owner = owner
+    init(shardLoops: [any EventLoop], ports: @escaping @Sendable (any EventLoop) -> CachePorts) {
+        self.shardLoops = shardLoops
         self.ports = ports
     }
 
     /// From now on the key decides, even for transactions that name another first.
     func noteHot(_ key: CacheKey) { hotKeys.withLock { $0.noteConflict(key) } }
 
+    func loop(of shard: ShardID) -> any EventLoop { shardLoops[Int(shard.rawValue)] }
+
+    /// A node has one convoy for a key, on this loop.
     func loop(for keys: [CacheKey]) -> any EventLoop {
         let hot = keys.count > 1 ? hotKeys.withLock { keys.filter($0.contains).min() } : nil
-        return owner(hot ?? keys.first ?? CacheKey([]))
+        return loop(of: CacheKey.shard(hash: (hot ?? keys.first ?? CacheKey([])).hash, count: shardLoops.count))
     }
 
     /// Runs the transaction on another loop, and calls `completion` on the service's own.
     func run(
         _ body: TransactionBody,
-        by host: ScriptHost,
+        by way: TransactionRun.Way,
         on loop: any EventLoop,
         from service: CacheService,
         completion: @escaping (CacheResult) -> Void
     ) {
         let caller = NIOLoopBound(completion, eventLoop: service.loop)
-        let makeHost = host.forOtherLoop(budget: service.budget)
+        let makeHost = body.host?.forOtherLoop(budget: service.budget)
         loop.execute {
             [
                 self, transaction = body.transaction, isUse = body.isUse, timeout = service.timeout,
@@ -44,10 +45,10 @@ final class ConvoyRouter: Sendable {
             var cache = ports(loop)
             cache.router = self
             let service = CacheService(cache, timeout: timeout, loop: loop, budget: budget)
-            let run = TransactionRun(transaction, service, host: makeHost(loop), isUse: isUse) { result in
+            let run = TransactionRun(transaction, service, host: makeHost?(loop), isUse: isUse) { result in
                 caller.eventLoop.execute { caller.value(result) }
             }
-            run.begin(hasMoved: true)
+            run.begin(by: way)
         }
     }
 }
