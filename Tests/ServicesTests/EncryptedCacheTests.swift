@@ -104,6 +104,20 @@ struct EncryptedCacheTests {
         #expect(count == 2 ? bench.answers == [.count(21)] : bench.failures.map { Problem($0).kind } == [.busy])
     }
 
+    @Test("a write that keeps losing holds its key", arguments: [true, false])
+    func holdsKey(changes: Bool) throws {
+        let bench = try EncryptionBench(holds: true)
+        bench.write(.add(1))
+        for number in 1...EncryptingWriter.roundsBeforeHold {
+            try bench.rival(changes || number == 1 ? "40" : "text")
+            for _ in 0..<2 { bench.cache.complete() }
+        }
+        bench.cache.completeAll()
+        #expect(bench.cache.calls.dropFirst(4) == (changes ? ["hold s:k", "commit s:k"] : ["hold s:k"]))
+        #expect(bench.answers == [changes ? .count(41) : .refused(.notInteger)])
+        #expect(bench.cache.openHolds.isEmpty)
+    }
+
     @Test("a node that keeps winning sometimes leaves the key to the others")
     func rests() throws {
         let bench = try EncryptionBench(holds: true)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Synchronization
+import SynclinePrimitives
 
 /// Encrypts and decrypts the cache's values on all loops of a node. A *name* is a key of the cache, and a *key*
 /// encrypts.
@@ -11,6 +12,13 @@ package final class ValueCipher: Sendable {
         case notSealed
         /// The value is to be stored unencrypted, but it would then be taken for an encrypted one.
         case ambiguous
+    }
+
+    /// What two nodes send each other encrypted as a whole.
+    package enum Message {
+        /// It opens only at a node with the same prefixes and key file, which treats each value as its sender would.
+        case batch
+        case answer
     }
 
     /// The number of bytes that encryption adds to a value.
@@ -67,6 +75,24 @@ package final class ValueCipher: Sendable {
         }
         guard let value = key.open(stored, place: cluster + (place ?? name)) else { throw .damaged }
         return value
+    }
+
+    package func seal(_ bytes: [UInt8], as message: Message) -> [UInt8] {
+        let ring = ring
+        return ring.keys[0].seal(bytes, place: place(of: message, under: ring))
+    }
+
+    package func open(_ sealed: [UInt8], as message: Message) -> [UInt8]? {
+        let (ring, id) = (ring, EncryptionKey.id(in: sealed))
+        return ring.keys.first { $0.id[...] == id }?.open(sealed, place: place(of: message, under: ring))
+    }
+
+    /// A value's place begins with the cluster's id, so no message can pass for a value.
+    private func place(of message: Message, under ring: KeyRing) -> [UInt8] {
+        var writer = ByteWriter()
+        writer.put(message == .batch ? "syncline batch" : "syncline answer", Blob(cluster))
+        if message == .batch { writer.put(ring.ids, prefixes.prefixes.map(Blob.init)) }
+        return writer.bytes
     }
 
     /// Whether the bytes have the form of an encrypted value, which takes no key to see.

@@ -45,9 +45,9 @@ package final class RESPServer: Sendable {
 
     /// Returns what runs the batches of other nodes on a loop. Their scripts call this server's commands.
     package var makeBatchRunner: @Sendable (any EventLoop) -> BatchRunner? {
-        { [services] loop in
+        { [services, requests] loop in
             let shared = services.scripts.loop(loop, services.configuration.budget)
-            return GuestBatches(on: loop, services.authenticator) {
+            return GuestBatches(on: loop, services.authenticator, cache: requests.cache(loop)) {
                 ScriptHost(services.scripts, loop: shared, accessContext: $0, context: services)
             }.runner
         }

@@ -13,16 +13,30 @@ struct CountedCipher {
     let metrics: EncryptionMetrics
     let decrypted: DecryptedValues
 
+    func covers(_ key: CacheKey) -> Bool { cipher.prefixes.covers(key.name) }
+
     /// Encrypts the value that a SET stores, and leaves other operations as they are.
     func seal(_ operation: CacheOperation, _ key: CacheKey) throws(CacheFailure) -> CacheOperation {
         guard case .set(let value, let expiry, let condition, let wantsOld) = operation else { return operation }
+        return try .set(value: seal(value, key), expiry: expiry, condition: condition, wantsOld: wantsOld)
+    }
+
+    func seal(_ value: [UInt8], _ key: CacheKey) throws(CacheFailure) -> [UInt8] {
         do {
             let stored = try cipher.seal(value, name: key.name, place: key.bytes)
             (stored.count == value.count ? metrics.plain : metrics.sealed).increment()
-            return .set(value: stored, expiry: expiry, condition: condition, wantsOld: wantsOld)
+            return stored
         } catch {
             throw CacheFailure(error, key)
         }
+    }
+
+    /// Returns nil if the value does not open. It is left to the usual read, which tells why.
+    func opened(_ line: LineData, _ key: CacheKey) -> LineData? {
+        guard covers(key), line.value != nil else { return line }
+        var line = line
+        line.value = try? open(line.value, key, isFinal: false)
+        return line.value == nil ? nil : line
     }
 
     /// - Parameter isFinal: This is false if a failure leads to a second read, which counts it.

@@ -45,7 +45,7 @@ package final class EncryptingCachePort: CachePort {
 
     package var isBehindFile: Bool { values.cipher.isBehindFile }
 
-    package func covers(_ key: CacheKey) -> Bool { values.cipher.prefixes.covers(key.name) }
+    package func covers(_ key: CacheKey) -> Bool { values.covers(key) }
 
     /// Returns whether only a node that has decrypted the key's value can carry the operation out.
     package func needsValue(of key: CacheKey, for operation: CacheOperation) -> Bool {
@@ -208,20 +208,10 @@ package final class EncryptingCachePort: CachePort {
         inner.hold(keys, isClusterWide: isClusterWide, timeout: timeout) { self.open(keys, $0, completion: completion) }
     }
 
-    /// A value that does not open is left to the usual read, which tells why.
     package func peek(_ keys: [CacheKey], maxBytes: Int, timeout: Interval, completion: @escaping ([LineData?]) -> Void)
     {
-        inner.peek(keys, maxBytes: maxBytes, timeout: timeout) { [self] found in
-            var found = found
-            for (place, key) in keys.enumerated() where covers(key) {
-                guard let sealed = found[place]?.value else { continue }
-                if let value = try? values.open(sealed, key, isFinal: false) {
-                    found[place]?.value = value
-                } else {
-                    found[place] = nil
-                }
-            }
-            completion(found)
+        inner.peek(keys, maxBytes: maxBytes, timeout: timeout) { [values] found in
+            completion(zip(keys, found).map { key, line in line.flatMap { values.opened($0, key) } })
         }
     }
 
@@ -250,18 +240,28 @@ package final class EncryptingCachePort: CachePort {
         completion(.found(data, hold))
     }
 
+    // MARK: Batches
+
+    package func submit(
+        _ batch: any Batch,
+        to shard: ShardID,
+        timeout: Interval,
+        completion: @escaping (BatchResult) -> Void
+    ) {
+        let encrypted = EncryptedBatch(batch, values)
+        inner.submit(encrypted, to: shard, timeout: timeout) { completion(encrypted.decrypt($0)) }
+    }
+
+    /// Returns what runs the encrypted batches of other nodes.
+    package func runner(around plain: @escaping BatchRunner) -> BatchRunner { EncryptedBatch.runner(plain, values) }
+
     // MARK: What carries no value
 
     package func release(_ hold: TransactionHold) { inner.release(hold) }
 
     package func renew(_ hold: TransactionHold, for time: Interval) { inner.renew(hold, for: time) }
 
-    /// A batch would carry plain values to another node.
-    package func shardForBatch(of keys: @autoclosure () -> [CacheKey]) -> ShardID? { nil }
-
-    package func submit(_: any Batch, to _: ShardID, timeout _: Interval, completion: @escaping (BatchResult) -> Void) {
-        completion(.declined)
-    }
+    package func shardForBatch(of keys: @autoclosure () -> [CacheKey]) -> ShardID? { inner.shardForBatch(of: keys()) }
 
     package var maxTransactionKeys: Int { inner.maxTransactionKeys }
 

@@ -15,6 +15,8 @@ final class EncryptingWriter {
     static let maxWaitingBytes = 64 << 20
     /// A write is answered with BUSY when it has lost this many races, or earlier when its time is up.
     static let maxRounds = 256
+    /// A write that has lost so many races holds its key, because it may never win one against transactions.
+    static let roundsBeforeHold: Int = 2
     private static let roundsPerRest = 8
     private static let longestRest = TimeAmount.milliseconds(100)
 
@@ -31,6 +33,7 @@ final class EncryptingWriter {
         var waiting = CircularBuffer<Write>(initialCapacity: 2)
         var blindInFlight = 0
         var isInRound = false
+        var hold: TransactionHold?
         /// Answers that come at once must not nest.
         var isAdvancing = false
 
@@ -78,7 +81,7 @@ final class EncryptingWriter {
                 pop(queue).completion(.failed(.busy(reason: "other writes of the sealed value kept coming first")))
             } else if case .blind(let operation) = write.change {
                 queue.blindInFlight += 1
-                send(operation, queue.key, pop(queue)) { [completion = write.completion] result in
+                send(operation, queue, pop(queue)) { [completion = write.completion] result in
                     completion(result)
                     queue.blindInFlight -= 1
                     self.advance(queue)
@@ -87,7 +90,7 @@ final class EncryptingWriter {
                 // The node's line shows the old value until the earlier writes are answered.
                 guard queue.blindInFlight == 0 else { return }
                 queue.isInRound = true
-                port.read(queue.key, CacheReadOptions(timeout: stepTime(write))) { self.evaluate(queue, write, $0) }
+                beginRound(queue, write)
             }
         }
         if !queue.isInRound, queue.blindInFlight == 0 { queues[queue.key] = nil }
@@ -102,20 +105,45 @@ final class EncryptingWriter {
 
     private func send(
         _ operation: CacheOperation,
-        _ key: CacheKey,
+        _ queue: KeyQueue,
         _ write: Write,
         _ completion: @escaping (CacheWriteResult) -> Void
     ) {
         var options = write.options
         options.timeout = stepTime(write)
         do {
-            port.write(key, try values.seal(operation, key), options, completion: completion)
+            let sealed = try values.seal(operation, queue.key)
+            guard let hold = queue.hold.take() else {
+                return port.write(queue.key, sealed, options, completion: completion)
+            }
+            port.commit(CacheTransaction([TransactionStep(queue.key, [sealed])]), through: hold, options) {
+                if case .conflict = $0 { return completion(.answered(.notDone, version: .zero)) }
+                completion(CacheWriteResult(ofOnlyStep: $0))
+            }
         } catch {
             completion(.failed(error))
         }
     }
 
     // MARK: Rounds
+
+    private func beginRound(_ queue: KeyQueue, _ first: Write) {
+        // A commit can carry neither a lock's token nor a durability.
+        guard first.lostRounds >= Self.roundsBeforeHold, first.options.lock == nil, first.options.durability == nil,
+            port.isLogged(queue.key)
+        else {
+            return port.read(queue.key, CacheReadOptions(timeout: stepTime(first))) { self.evaluate(queue, first, $0) }
+        }
+        port.hold([queue.key], isClusterWide: true, timeout: stepTime(first)) { [self] result in
+            switch result {
+            case .found(let lines, let hold):
+                queue.hold = hold
+                evaluate(queue, first, .found(CacheRead(lines[0], .invalid)))
+            case .refused: endRound(queue, [.failed(.busy(reason: "the sealed value could not be held"))])
+            case .failed(let failure): endRound(queue, [.failed(failure)])
+            }
+        }
+    }
 
     private func evaluate(_ queue: KeyQueue, _ first: Write, _ result: CacheReadResult) {
         switch result {
@@ -139,7 +167,7 @@ final class EncryptingWriter {
             return endRound(queue, round.results(version))
         }
         let sent = loop.now
-        send(operation, queue.key, first) { [self] result in
+        send(operation, queue, first) { [self] result in
             switch result {
             case .answered(success, let version):
                 endRound(queue, round.results(version), rest: queue.isAdvancing ? .zero : rest(after: loop.now - sent))
@@ -154,6 +182,7 @@ final class EncryptingWriter {
 
     /// The results belong to the first writes of the queue.
     private func endRound(_ queue: KeyQueue, _ results: [CacheWriteResult], rest: TimeAmount = .zero) {
+        if let hold = queue.hold.take() { port.release(hold) }
         for result in results { pop(queue).completion(result) }
         guard rest == .zero else {
             loop.assumeIsolated().scheduleTask(in: rest) { self.endRound(queue, []) }

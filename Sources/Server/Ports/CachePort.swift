@@ -329,6 +329,21 @@ package enum CacheTransactionResult: Sendable, Equatable {
     case failed(CacheFailure)
 }
 
+extension CacheWriteResult {
+    /// The result of a write that has gone as a transaction without a condition.
+    package init(ofOnlyStep result: CacheTransactionResult) {
+        self =
+            switch result {
+            case .committed(let outcomes): .answered(outcomes[0].answers[0], version: outcomes[0].version)
+            case .refused(.outOfMemory): .answered(.refused(.outOfMemory), version: .zero)
+            case .refused(.tooDirty): .answered(.refused(.tooDirty), version: .zero)
+            case .refused(.backingStoreDown): .answered(.refused(.backingStoreDown), version: .zero)
+            case .refused, .conflict: .answered(.refused(.operationTooLong), version: .zero)
+            case .failed(let failure): .failed(failure)
+            }
+    }
+}
+
 package enum ConsistentReadResult: Sendable, Equatable {
     /// The values are in the order of the keys. Only `CachePort.hold` gives a hold.
     case found([LineData], TransactionHold?)

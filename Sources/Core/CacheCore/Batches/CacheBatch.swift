@@ -68,11 +68,20 @@ package struct UsedKey: Sendable {
 /// What a batch has come to.
 package struct BatchOutcome: Sendable {
     var keys: [UsedKey]
-    let answer: [UInt8]
+    package var answer: [UInt8]
 
     package init(keys: [UsedKey], answer: [UInt8]) {
         self.keys = keys
         self.answer = answer
+    }
+
+    /// Returns the outcome with another form of each string that it stores.
+    package consuming func replacingValues(_ form: (CacheKey, [UInt8]) throws -> [UInt8]) rethrows -> BatchOutcome {
+        for place in keys.indices {
+            guard case .store(let value, let end) = keys[place].change.effect else { continue }
+            keys[place].change.effect = try .store(form(keys[place].key, value), expiresAt: end)
+        }
+        return self
     }
 }
 

@@ -107,7 +107,7 @@ struct Node: Sendable {
         http = Self.makeHTTP(settings, descriptors, services, administrator, authenticator, clocks: clocks)
         resp = Self.makeRESP(settings, descriptors, threads.clients, services, administrator, authenticator)
         // A batch of another node would meet sealed values, which only the port in front of the cache can open.
-        if context.cipher == nil { context.makeBatchRunner = resp.makeBatchRunner }
+        context.makeBatchRunner = resp.makeBatchRunner
         sqs = Self.makeSQS(settings, beside: http, services: services, authenticator: authenticator)
         channels = services.channels
         logger = context.log

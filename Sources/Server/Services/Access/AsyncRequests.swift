@@ -9,7 +9,7 @@ package import SynclinePrimitives
 package final class AsyncRequests: Sendable {
     private let loops: [any EventLoop]
     private let port: @Sendable (any EventLoop) -> any RequestPort
-    private let cache: @Sendable (any EventLoop) -> CachePorts
+    package let cache: @Sendable (any EventLoop) -> CachePorts
     private let timeout: Interval
     private let budget: RequestBudget
     private let turn = Atomic(0)

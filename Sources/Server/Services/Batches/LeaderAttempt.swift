@@ -3,6 +3,7 @@ package import NIOCore
 import SynclineAccessCore
 import SynclineCacheCore
 import SynclineCollectionCore
+import SynclineEncryption
 import SynclineLoopSupport
 package import SynclinePorts
 import SynclinePrimitives
@@ -27,11 +28,13 @@ package enum BatchLimits {
 final class LeaderAttempt: Batch {
     private let body: TransactionBody
     private let needsVersions: Bool
+    private let encryption: EncryptingCachePort?
     /// The result of the last run in this process.
     private var result: CacheResult?
 
-    private init(_ body: TransactionBody, needsVersions: Bool) {
+    private init(_ body: TransactionBody, needsVersions: Bool, encryption: EncryptingCachePort?) {
         self.body = body
+        self.encryption = encryption
         self.needsVersions = needsVersions
     }
 
@@ -51,7 +54,11 @@ final class LeaderAttempt: Batch {
         completion: @escaping (CacheResult?) -> Void
     ) {
         if !body.transaction.checks.isEmpty { body.meetChecks(onLinesOf: service.port) }
-        let attempt = LeaderAttempt(body, needsVersions: body.host?.needsVersions ?? true)
+        let attempt = LeaderAttempt(
+            body,
+            needsVersions: body.host?.needsVersions ?? true,
+            encryption: service.encryption
+        )
         var hasEnded = false
         service.port.submit(attempt, to: shard, timeout: service.timeout) { ending in
             let result = attempt.result(of: ending)
@@ -122,7 +129,8 @@ final class LeaderAttempt: Batch {
     func run(on keys: any LeaderKeys) -> BatchOutcome? { run(on: keys, encodes: false) }
 
     private func run(on keys: any LeaderKeys, encodes: Bool) -> BatchOutcome? {
-        var overlay = TransactionOverlay(on: keys, keys: min(body.transaction.requests.count + 3, 1_024))
+        let expected = min(body.transaction.requests.count + 3, 1_024)
+        var overlay = TransactionOverlay(on: keys, keys: expected, encryption: encryption)
         body.restart()
         body.work = 0
         result = body.failedCheck(on: &overlay)
@@ -163,13 +171,17 @@ final class LeaderAttempt: Batch {
             guard let programs = store.knownPrograms(for: transaction.requests, on: guests.loop) else { return nil }
             body.programs = programs
         }
-        return LeaderAttempt(body, needsVersions: needsVersions).run(on: keys, encodes: true)
+        return LeaderAttempt(body, needsVersions: needsVersions, encryption: guests.encryption).run(
+            on: keys,
+            encodes: true
+        )
     }
 }
 
 /// Runs the batches that other nodes send to the leaders of one loop.
 package final class GuestBatches {
     fileprivate let loop: any EventLoop
+    fileprivate let encryption: EncryptingCachePort?
     private let authenticator: Authenticator
     private let makeHost: (AccessContext) -> ScriptHost
     private let unchecked = Login(.unchecked, "", [.all])
@@ -177,14 +189,19 @@ package final class GuestBatches {
     package init(
         on loop: any EventLoop,
         _ authenticator: Authenticator,
+        cache: CachePorts? = nil,
         makeHost: @escaping (AccessContext) -> ScriptHost
     ) {
         self.loop = loop
+        encryption = cache?.encryption
         self.authenticator = authenticator
         self.makeHost = makeHost
     }
 
-    package var runner: BatchRunner { { LeaderAttempt.run($0, on: $1, for: self) } }
+    package var runner: BatchRunner {
+        let plain: BatchRunner = { LeaderAttempt.run($0, on: $1, for: self) }
+        return encryption?.runner(around: plain) ?? plain
+    }
 
     /// The client's node has checked the keys that the requests name, and the calls of scripts are checked here.
     /// - Parameter grants: They are nil for a caller who may do everything.

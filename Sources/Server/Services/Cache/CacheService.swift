@@ -128,13 +128,8 @@ package final class CacheService {
         let refuse = { completion(.answered(.refused($0), version: .zero)) }
         if encryption?.covers(key) == true, operation.addsMembers { return refuse(.encrypted) }
         if let refusal = operation.validateInPieces(key: key) { return refuse(refusal) }
-        port.commit(CacheTransaction([TransactionStep(key, [operation])]), through: nil, options) { result in
-            switch result {
-            case .committed(let outcomes): completion(.answered(outcomes[0].answers[0], version: outcomes[0].version))
-            case .refused(.outOfMemory): refuse(.outOfMemory)
-            case .refused, .conflict: refuse(.operationTooLong)
-            case .failed(let failure): completion(.failed(failure))
-            }
+        port.commit(CacheTransaction([TransactionStep(key, [operation])]), through: nil, options) {
+            completion(CacheWriteResult(ofOnlyStep: $0))
         }
     }
 

@@ -58,8 +58,8 @@ package struct TransactionOverlay {
 
     init(encryption: EncryptingCachePort?) { self.encryption = encryption }
 
-    init(on source: any KeySource, keys: Int) {
-        encryption = nil
+    init(on source: any KeySource, keys: Int, encryption: EncryptingCachePort? = nil) {
+        self.encryption = encryption
         self.source = source
         lines.reserveCapacity(keys)
     }
