@@ -445,7 +445,7 @@ package struct PlantedBug: Sendable {
             scenario: "slot-counts",
             checker: .commandReplies,
             seeds: 100,
-            knownSeed: 41
+            knownSeed: 152
         ),
         PlantedBug(
             name: "range-counted-twice",
