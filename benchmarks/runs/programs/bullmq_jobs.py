@@ -24,7 +24,9 @@ async def bulk(queue: bullmq.Queue) -> None:
 
 async def main() -> None:
     if job.ROLE == "work":
-        worker = bullmq.Worker("shop", square, {"connection": job.URL, "concurrency": 8, "autorun": False})
+        # By default redis-py gives up after as many seconds as BullMQ blocks, and then blocks anew without end.
+        url = f"{job.URL}?socket_timeout=30"
+        worker = bullmq.Worker("shop", square, {"connection": url, "concurrency": 8, "autorun": False})
         for event in "error", "failed", "stalled":
             worker.on(event, print)
         await worker.run()
