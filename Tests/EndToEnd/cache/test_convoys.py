@@ -78,12 +78,19 @@ def test_of_all_that_watch_one_version_exactly_one_commits(cluster):
 
 def take_jobs(cluster, nodes):
     script = "local n = redis.call('INCR', KEYS[1]) redis.call('APPEND', 'job:' .. n, 'taken') return n"
-    before = sum(metric(node, "script_runs_total") for node in cluster)
+
+    def counts():
+        return [sum(metric(node, f"script_{name}_total") for node in cluster) for name in ("runs", "conflicts")]
+
+    before = counts()
     with crowd(nodes, 32) as clients:
         rounds = [together(clients, [[("EVAL", script, 1, "next")]] * 32) for _ in range(6)]
         check_count([answer for answers in rounds for answer in answers])
         same(clients[0]("MGET", *(f"job:{number}" for number in range(1, 193))), ["taken"] * 192)
-    assert sum(metric(node, "script_runs_total") for node in cluster) - before <= 3 * 192
+    runs, conflicts = (after - count for after, count in zip(counts(), before))
+    assert conflicts <= 2 * 192
+    # A leader runs a script again after a wait for its key, and declines it if the job is in another shard.
+    assert runs - conflicts <= 4 * 192
 
 
 def test_scripts_that_take_the_next_job_at_three_nodes_seldom_begin_anew(cluster):
