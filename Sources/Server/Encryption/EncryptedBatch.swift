@@ -4,7 +4,7 @@ import SynclinePorts
 import SynclineSecrets
 
 /// A batch of a node that encrypts. Its commands and its answer travel encrypted as a whole, because a script may put
-/// any value anywhere. The leader has plain values only while it runs the batch.
+/// any value anywhere. The leader decrypts the values that the batch asks for.
 final class EncryptedBatch: Batch {
     private let batch: any Batch
     private let values: CountedCipher

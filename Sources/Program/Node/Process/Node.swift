@@ -106,7 +106,6 @@ struct Node: Sendable {
         let clocks = try await threads.clocks()
         http = Self.makeHTTP(settings, descriptors, services, administrator, authenticator, clocks: clocks)
         resp = Self.makeRESP(settings, descriptors, threads.clients, services, administrator, authenticator)
-        // A batch of another node would meet sealed values, which only the port in front of the cache can open.
         context.makeBatchRunner = resp.makeBatchRunner
         sqs = Self.makeSQS(settings, beside: http, services: services, authenticator: authenticator)
         channels = services.channels
