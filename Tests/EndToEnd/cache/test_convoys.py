@@ -88,13 +88,13 @@ def take_jobs(cluster, nodes):
         check_count([answer for answers in rounds for answer in answers])
         same(clients[0]("MGET", *(f"job:{number}" for number in range(1, 193))), ["taken"] * 192)
     runs, conflicts = (after - count for after, count in zip(counts(), before))
-    assert conflicts <= 2 * 192
-    # A leader runs a script again after a wait for its key, and declines it if the job is in another shard.
-    assert runs - conflicts <= 4 * 192
+    assert conflicts <= 192
+    return runs
 
 
 def test_scripts_that_take_the_next_job_at_three_nodes_seldom_begin_anew(cluster):
-    take_jobs(cluster, cluster)
+    # A leader runs a script again after a wait for its key, and declines it if the job is in another shard.
+    assert take_jobs(cluster, cluster) <= 4 * 192
 
 
 def test_scripts_take_the_next_job_at_a_node_without_the_replicas():
@@ -102,7 +102,7 @@ def test_scripts_take_the_next_job_at_a_node_without_the_replicas():
         cluster.start()
         begun(cluster)
         [outsider] = [node for node in cluster if not node.http("GET", "/v1/cluster/shards").json["shards"]]
-        take_jobs(cluster, [outsider])
+        assert take_jobs(cluster, [outsider]) <= 3 * 192
 
 
 @pytest.mark.parametrize("node", range(3))

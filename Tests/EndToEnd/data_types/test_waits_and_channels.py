@@ -113,11 +113,13 @@ def test_a_transaction_publishes_once_and_only_if_it_commits(cluster):
 @pytest.mark.parametrize("place", [0, 1, 2], ids=["one thread", "I/O threads", "two loops"])
 def test_the_messages_of_a_node_s_scripts_have_the_order_of_their_commits(cluster, place):
     listener, clients = subscriber(cluster[3], "SUBSCRIBE", "count"), [cluster[place].resp() for _ in range(8)]
-    # Short rounds have many commits that clients of different threads share.
-    for first in range(1, 3_200, 16):
-        for client in clients * 2:
+    # Short rounds have many commits that clients of different threads share, and the last has long pipelines.
+    first = 1
+    for depth in [2] * 200 + [50]:
+        for client in clients * depth:
             client.send("EVAL", "redis.call('PUBLISH', 'count', redis.call('INCR', KEYS[1]))", 1, "count")
-        same([int(listener.reply()[2]) for _ in range(16)], list(range(first, first + 16)))
+        same([int(listener.reply()[2]) for _ in range(8 * depth)], list(range(first, first + 8 * depth)))
+        first += 8 * depth
 
 
 def test_a_subscriber_that_reads_nothing_is_closed(cluster):

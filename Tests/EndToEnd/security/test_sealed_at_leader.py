@@ -10,6 +10,7 @@ import pytest
 
 from harness import Cluster, eventually, same
 from support.bank import Bank, transaction
+from support.certificates import metric
 from support.crowd import by_multi, by_script, check_count, crowd, together
 from support.growth import begun
 from support.peer_tap import tap_peers
@@ -36,19 +37,15 @@ def cluster(tapped):
     return tapped[0]
 
 
-def runs(node):
-    return int(node.http("GET", "/metrics").text.split("\nsyncline_script_runs_total ")[1].split()[0])
-
-
 def test_one_node_runs_the_scripts_of_all_and_shows_no_value(tapped):
     cluster, streams = tapped
     script = "redis.call('SET', KEYS[1], ARGV[1]) redis.call('APPEND', KEYS[1], '!') return redis.call('GET', KEYS[1])"
 
     def run_at_one_node():
-        before = [runs(node) for node in cluster]
+        before = [metric(node, "script_runs_total") for node in cluster]
         for node in cluster:
             same(node.resp()("EVAL", script, 1, "s:script", HIDDEN), HIDDEN + "!")
-        return sorted(runs(node) - count for node, count in zip(cluster, before)) == [0, 0, 3]
+        return sorted(metric(node, "script_runs_total") - count for node, count in zip(cluster, before)) == [0, 0, 3]
 
     eventually("the leader runs all scripts", run_at_one_node)
     for node in cluster:
