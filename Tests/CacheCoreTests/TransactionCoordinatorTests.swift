@@ -69,28 +69,58 @@ private func line(_ version: UInt64) -> LineData {
 struct CommitCoordinatorTests {
     private let key = Desk.keys[0]
 
-    @Test("shards are prepared in parallel, and a crowd makes the commit give all back and go in order")
+    @Test("shards are prepared in parallel, and a crowd makes the commit give all back and hold its keys")
     func crowd() {
         var desk = Desk()
         desk.begin(.commit(Desk.both, .replicated))
         #expect(desk.sent == "hold 0, prepare 1")
         let first = desk.effects.send[0].request.id
         desk.answer(.crowded, Desk.done)
-        #expect(desk.sent == "finish 1, release 0, wait 0" && desk.effects.send[2].request.id > first)
-        desk.answer(.ended, .ended, .held([]))
-        #expect(desk.sent == "wait 1")
-        desk.answer(.held([]))
+        #expect(desk.sent == "finish 1, release 0, hold 0, hold 1" && desk.effects.send[2].request.id > first)
+        desk.answer(.ended, .ended, .held([]), .held([]))
         #expect(desk.sent == "prepare 1")
         desk.answer(Desk.done)
         #expect(desk.sent == "decide 0" && desk.results.isEmpty)
         desk.answer(Desk.done)
         let outcome = StepOutcome([.count(1)], CacheVersion(index: 9))
         #expect(desk.results == [.committed([outcome, outcome])] && desk.sent == "" && desk.coordinator.isIdle)
-        // The next commit waits where this one was crowded, and only there.
-        desk.begin(.commit(Desk.both, .replicated))
-        #expect(desk.sent == "wait 0")
-        desk.answer(.held([]))
-        #expect(desk.sent == "prepare 1")
+    }
+
+    @Test("a hold asks all shards at once, waits in the lowest crowded one without the higher ones, and asks again")
+    func crowdedHold() {
+        var desk = Desk { $0.shardCount = 4 }
+        let keys = (0..<4).map { shard in
+            (0...).lazy.map { CacheKey("k\($0)") }.first { CacheKey.shard(hash: $0.hash, count: 4).rawValue == shard }!
+        }
+        desk.begin(.hold(keys))
+        #expect(desk.sent == "hold 0, hold 1, hold 2, hold 3")
+        desk.answer(.held([line(0)]), .crowded, .held([line(9)]), .crowded)
+        #expect(desk.sent == "release 2, wait 1")
+        desk.answer(.ended, .held([line(1)]))
+        #expect(desk.sent == "hold 2, hold 3")
+        desk.answer(.held([line(2)]), .crowded)
+        #expect(desk.sent == "wait 3" && desk.results.isEmpty)
+        desk.answer(.held([line(3)]))
+        #expect(desk.results == [.held(TransactionHold(number: 1), [0, 1, 2, 3].map(line))])
+        desk.pass(5_000)
+        #expect(desk.sent == "release 0, release 1, release 2, release 3")
+    }
+
+    @Test("a hold whose values are too large for one answer begins anew in pieces")
+    func largeValues() {
+        var desk = Desk()
+        let second = (0...).lazy.map { CacheKey("j\($0)") }.first {
+            CacheKey.shard(hash: $0.hash, count: 2).rawValue == 0
+        }!
+        desk.begin(.hold(Desk.keys + [second]))
+        desk.answer(.refused(.tooLarge), .held([line(1)]))
+        #expect(desk.sent == "release 0, release 1, wait 0")
+        desk.answer(.ended, .ended, .refused(.tooLarge))
+        for _ in 0..<3 {
+            desk.effects.send.removeAll { $0.request == .renew($0.request.id) }
+            desk.answer(.held([line(2)]))
+        }
+        #expect(desk.results == [.held(TransactionHold(number: 1), [2, 2, 2].map(line))])
     }
 
     @Test("a hold in pieces reads no more than a consistent read, and gives its keys back", arguments: [0, 1])
@@ -99,7 +129,7 @@ struct CommitCoordinatorTests {
             $0.entry.keys = 1
             $0.consistentReadBytes = 2 * line(1).bytes - excess
         }
-        desk.begin(.hold(Desk.keys, isClusterWide: true))
+        desk.begin(.hold(Desk.keys))
         for _ in Desk.keys {
             desk.effects.send.removeAll { $0.request == .renew($0.request.id) }
             desk.answer(.held([line(1)]))
@@ -121,7 +151,7 @@ struct CommitCoordinatorTests {
             return if case .hold(_, let keys, true, true) = desk.effects.send[0].request { keys.map(\.key) } else { [] }
         }
         let keys = ["a", "b", "c", "d"].map { CacheKey($0) }.sorted()
-        desk.begin(.hold(keys.reversed(), isClusterWide: true))
+        desk.begin(.hold(keys.reversed()))
         #expect(asked() == [keys[0], keys[1]])
         desk.answer(.held([line(0), line(1)]))
         #expect(asked() == [keys[2], keys[3]])
@@ -252,7 +282,7 @@ struct CommitCoordinatorTests {
     @Test("commits that share a key take turns, and a hold that is never ended lasts until its deadline")
     func turns() {
         var desk = Desk { $0.maxJobs = 2 }
-        desk.begin(.hold([key], isClusterWide: true))
+        desk.begin(.hold([key]))
         desk.answer(.held([line(1)]))
         desk.pass(1_000)
         desk.begin(.commit(Desk.both, .replicated))
@@ -266,7 +296,7 @@ struct CommitCoordinatorTests {
     @Test("a commit goes through its hold without waiting, and gives back the shards that it does not need")
     func throughHold() throws {
         var desk = Desk()
-        desk.begin(.hold(Desk.keys, isClusterWide: true))
+        desk.begin(.hold(Desk.keys))
         let id = desk.effects.send[0].request.id
         desk.answer(.held([line(1)]), .held([line(2)]))
         guard case .held(let hold, [line(1), line(2)])? = desk.results.first else { throw CancellationError() }

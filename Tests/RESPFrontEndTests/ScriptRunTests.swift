@@ -23,23 +23,25 @@ struct ScriptRunTests {
     private let a = CacheKey("a")
     private let b = CacheKey("b")
 
-    @Test("a script that only reads commits nothing, and the release of a lock is one conditional removal")
+    @Test("a script that only reads has its reads confirmed by lines, and the release of a lock is one removal")
     func cost() throws {
         let talk = try CacheTalk()
         let release = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
         talk.cache.store(a, Array("mine".utf8))
         #expect(try talk.say(words: "EVAL", release, "1", "a", "other") == ":0/")
         #expect(try talk.say(words: "EVAL", release, "1", "a", "mine") == ":1/")
-        #expect(talk.cache.calls == ["snapshot a", "snapshot a", "commit a"])
+        #expect(talk.cache.calls == ["hold a", "commit a", "snapshot a", "hold a", "commit a"])
+        // A commit without a hold and without a write needs no log.
+        #expect(talk.cache.commits.map(\.defersExpiry) == [false, true])
         let step = TransactionStep(
             a,
             if: .version(CacheVersion(index: 1)),
             [.remove(condition: .always, wantsOld: false)]
         )
-        #expect(talk.cache.commits.map(\.steps) == [[step]])
+        #expect(talk.cache.commits.map(\.steps) == [[TransactionStep(a, if: step.condition)], [step]])
     }
 
-    @Test("after a conflict a script takes its turn, and then has its keys held")
+    @Test("after a conflict a script has its undeclared keys held too")
     func conflicts() throws {
         let talk = try CacheTalk()
         let cache = talk.cache
@@ -48,9 +50,7 @@ struct ScriptRunTests {
         }
         #expect(try talk.say(words: "EVAL", "redis.call('get', 'b') " + increment, "1", "a") == ":7/")
         #expect(
-            cache.calls.filter { !$0.hasPrefix("commit") } == [
-                "snapshot a", "snapshot b", "turn a", "peek b", "hold a b",
-            ]
+            cache.calls.filter { !$0.hasPrefix("commit") } == ["hold a", "peek b", "hold a b", "hold a b"]
         )
         #expect(cache.openHolds.isEmpty && talk.world.services.scripts.metrics.conflicts.value == 2)
     }
@@ -138,7 +138,7 @@ struct ScriptRunTests {
         let talk = try CacheTalk()
         try talk.say(words: "EVAL", "for i = 1, 100 do redis.call('get', i) end return 'done'", "0")
         #expect(try talk.heardLater() == "$4/done/")
-        #expect(talk.cache.calls.count { $0.hasPrefix("peek") } == 100 - ConvoyLimits.memberKeys)
+        #expect(talk.cache.calls.count { $0.hasPrefix("peek") } == 100 - LineSource.maxKeys)
         #expect(talk.cache.commits.map(\.steps.count) == [100])
     }
 
@@ -288,7 +288,7 @@ struct ScriptRunTests {
         for key in [a, b] { talk.cache.store(key, [0x31]) }
         let answer = try talk.say(words: "EVAL", "redis.call('del', 'a') return redis.call('get', 'b')", "2", "a", "b")
         #expect(answer.hasPrefix("-NOPERM principal 'ada' needs the grant 'read cache:b'"))
-        #expect(talk.cache.calls == ["snapshot a"])
+        #expect(talk.cache.calls == ["hold a", "commit a"] && !talk.cache.commits[0].steps[0].isWrite)
         try talk.say(words: "EVAL", "return redis.call('keys', '*')", "0")
         #expect(try talk.heardLater() == "*1/$1/a/")
     }

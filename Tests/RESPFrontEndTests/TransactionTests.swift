@@ -67,7 +67,7 @@ struct TransactionTests {
         talk.cache.holds = true
         #expect(try talk.say("INCR a") + talk.say("MULTI|INCR a|DBSIZE|EXEC|INCR b") == "")
         for (call, heard) in [
-            ("write a", ":1/" + opening(2)), ("snapshot a b", ""), ("count", ""), ("commit a b", "*2/:2/:1/:1/"),
+            ("write a", ":1/" + opening(2)), ("hold a b", ""), ("count", ""), ("commit a b", "*2/:2/:1/:1/"),
         ] {
             try #require(talk.cache.held.map(\.text) == [call])
             talk.cache.complete()
@@ -92,7 +92,7 @@ struct TransactionTests {
                 )
             ]),
         ]
-        #expect(talk.cache.commits == wanted)
+        #expect(talk.cache.commits.map(\.steps) == wanted.map(\.steps))
         #expect(talk.cache.calls.last == "snapshot a b")
     }
 

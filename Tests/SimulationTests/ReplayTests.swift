@@ -7,7 +7,7 @@ import Testing
 struct ReplayTests {
     @Test(
         "the same seeds give the same trace hashes in two processes",
-        arguments: ["mix", "trouble", "membership", "commits-redis", "convoys"]
+        arguments: ["mix", "trouble", "membership", "commits-redis", "rounds"]
     )
     func sameTrace(scenario: String) throws {
         let arguments = ["--scenario", scenario, "--seeds", "3", "--trace"]

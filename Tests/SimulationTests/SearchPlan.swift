@@ -115,7 +115,7 @@ struct SearchPlan: CustomTestStringConvertible {
             reaches: [.commitDecided, .commitFlushed, .storeEvicted, .snapshotInstalled]
         ),
         Self("commits-calm", reaches: [.commitCrowded, .commitKeysHeld], hitsPerSeed: [.commitUnknown: 0]),
-        Self("convoys", reaches: [.convoyShared, .commitConflict]),
+        Self("rounds", reaches: [.roundShared, .commitConflict]),
         Self("job-queues", reaches: [.pipelineShared, .homePeeked]),
         Self(
             "batches",

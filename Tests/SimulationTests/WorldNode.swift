@@ -113,7 +113,7 @@ struct WorldNode: WorldActor {
         let keys = calls[number].steps.map { WorldPost.keys[$0.key] }
         switch calls[number].kind {
         case .read, .hastyRead, .script: begin(.consistentRead(keys), number)
-        case .heldScript: begin(.hold(keys, isClusterWide: true), number)
+        case .heldScript: begin(.hold(keys), number)
         case .transaction: commit(number, through: nil)
         }
     }

@@ -34,7 +34,7 @@ SIDE_BY_SIDE = f"--numprocesses={CLUSTERS_AT_A_TIME}"
 CORES = os.cpu_count() or 1
 # The instrumented simulator is not optimised, so it gets only a few seeds of these scenarios.
 COVERING_SEEDS = {"trouble": 6, "damage": 2, "queue-snapshots": 1, "cache-volatile": 2, "commits-redis": 1, "sqs": 4,
-                  "convoys": 1, "membership": 3, "commands": 2, "job-queues": 1, "collections": 1, "blocking-pops": 1}
+                  "rounds": 1, "membership": 3, "commands": 2, "job-queues": 1, "collections": 1, "blocking-pops": 1}
 # The files for joining, backup, administration and login.
 NOT_SIMULATED = ("/Backup/|NodeAdministrator|EmptyDirectory|PoolClaim|NodeCaller|Services/Cluster/|ResealWalk|"
                  "Problem.Administration|Authenticator|TokenRequest|/Login|AccessFollower|AnonymousClients|"

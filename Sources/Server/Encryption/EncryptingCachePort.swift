@@ -199,13 +199,8 @@ package final class EncryptingCachePort: CachePort {
         inner.consistentRead(keys, timeout: timeout) { self.open(keys, $0, completion: completion) }
     }
 
-    package func hold(
-        _ keys: [CacheKey],
-        isClusterWide: Bool,
-        timeout: Interval?,
-        completion: @escaping (ConsistentReadResult) -> Void
-    ) {
-        inner.hold(keys, isClusterWide: isClusterWide, timeout: timeout) { self.open(keys, $0, completion: completion) }
+    package func hold(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (ConsistentReadResult) -> Void) {
+        inner.hold(keys, timeout: timeout) { self.open(keys, $0, completion: completion) }
     }
 
     package func peek(_ keys: [CacheKey], maxBytes: Int, timeout: Interval, completion: @escaping ([LineData?]) -> Void)

@@ -134,7 +134,7 @@ final class EncryptingWriter {
         else {
             return port.read(queue.key, CacheReadOptions(timeout: stepTime(first))) { self.evaluate(queue, first, $0) }
         }
-        port.hold([queue.key], isClusterWide: true, timeout: stepTime(first)) { [self] result in
+        port.hold([queue.key], timeout: stepTime(first)) { [self] result in
             switch result {
             case .found(let lines, let hold):
                 queue.hold = hold

@@ -69,12 +69,7 @@ package protocol CachePort: AnyObject {
     func consistentRead(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (ConsistentReadResult) -> Void)
 
     /// Reads the keys as `TransactionTask.hold` says. Whoever gets a hold must end it by `commit` or `release`.
-    func hold(
-        _ keys: [CacheKey],
-        isClusterWide: Bool,
-        timeout: Interval?,
-        completion: @escaping (ConsistentReadResult) -> Void
-    )
+    func hold(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (ConsistentReadResult) -> Void)
 
     func release(_ hold: TransactionHold)
 

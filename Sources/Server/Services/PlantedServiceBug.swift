@@ -3,7 +3,17 @@ import SynclinePrimitives
 
 /// Mistakes of the services, which only test builds have and the simulator must find.
 enum PlantedServiceBug: String, Plantable {
-    /// Each member of a convoy whose operations were forwarded gets the answers of the first.
+    /// The members of a round are given their results although the commit has met a conflict.
+    case answeredAfterConflict
+    /// They run again although the commit may have taken effect.
+    case repeatedAfterUnknown
+    /// They are answered as soon as the commit is sent.
+    case answeredBeforeCommit
+    /// A round that changes nothing answers from its hold, which may have been lost.
+    case holdUnconfirmed
+    /// What a peek has read is no condition of the commit.
+    case peekIsNoCondition
+    /// Each member of a round whose operations were forwarded gets the answers of the first.
     case firstAnswersForAll
     /// A script that runs on the node's lines is answered although it has written.
     case lineScriptWrites

@@ -251,17 +251,12 @@ final class CacheModelPort: CachePort {
     }
 
     /// It keeps nobody out, as if every hold were lost.
-    func hold(
-        _ keys: [CacheKey],
-        isClusterWide: Bool,
-        timeout: Interval?,
-        completion: @escaping (ConsistentReadResult) -> Void
-    ) {
+    func hold(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (ConsistentReadResult) -> Void) {
         if let holdFailure { return deliver("hold") { completion(.failed(holdFailure)) } }
         let hold = TransactionHold(number: UInt64(calls.count))
         openHolds.insert(hold)
         let values = keys.map(data)
-        deliver(Self.text(isClusterWide ? "hold" : "turn", keys)) { completion(.found(values, hold)) }
+        deliver(Self.text("hold", keys)) { completion(.found(values, hold)) }
     }
 
     func release(_ hold: TransactionHold) { openHolds.remove(hold) }

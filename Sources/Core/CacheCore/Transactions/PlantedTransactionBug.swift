@@ -12,20 +12,8 @@ package enum PlantedTransactionBug: String, Sendable, CaseIterable {
     case lostSharesTrusted
     /// The keys that were not held are not read again behind the shared holds.
     case quietKeysUnchecked
-
-    // The convoys.
-    /// The members are given their results although the commit has met a conflict.
-    case answeredAfterConflict
-    /// The members run again although the commit may have taken effect.
-    case repeatedAfterUnknown
-    /// A convoy's members are answered as soon as its commit is sent.
-    case answeredBeforeCommit
-    /// A convoy that changes nothing answers its late members from what was read before they came.
-    case lateMembersUnconfirmed
-    /// A convoy on a contended key has to lose before the homes hold the key for it.
-    case neverHeldEarly
-    /// What a peek has read is no condition of the commit.
-    case peekIsNoCondition
+    /// A hold waits in a crowded shard without giving back the higher ones.
+    case waitsWithHigherKeys
 
     // The home.
     /// A prepare is answered before the other holders have released their lines.

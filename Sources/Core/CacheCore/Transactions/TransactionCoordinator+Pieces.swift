@@ -69,10 +69,6 @@ extension TransactionCoordinator {
         return job.misses > configuration.patience ? Self.late : beginPieces(&job, now, &effects)
     }
 
-    func mayHoldInPieces(_ job: borrowing TransactionJob) -> Bool {
-        if case .hold(isClusterWide: true) = job.goal { true } else { false }
-    }
-
     /// Tells the shards that the job is still at work, unless it has just done so.
     mutating func renew(_ job: inout TransactionJob, _ now: Instant, _ effects: inout TransactionEffects) {
         guard now >= job.renewsAt else { return }

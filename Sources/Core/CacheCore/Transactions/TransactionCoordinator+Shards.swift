@@ -4,8 +4,9 @@ import SynclinePrimitives
 /// The ways that go to the homes. One shard needs one entry. Several are prepared in parallel, and one entry of the
 /// decider then carries out the transaction.
 ///
-/// What is sent in parallel does not wait for other transactions. If it meets one, everything is given back and the
-/// keys are held shard after shard, lowest first. So whoever waits holds only lower keys, and no deadlock can arise.
+/// What is sent in parallel does not wait for other transactions. A commit that meets one gives everything back, and
+/// holds its keys first. A hold that meets one gives back the higher shards, and waits in the lowest crowded one. So
+/// whoever waits holds only lower keys, and no deadlock can arise.
 extension TransactionCoordinator {
     /// Sends the steps, through the holds that the job has.
     mutating func attempt(_ job: inout TransactionJob, _ now: Instant, _ effects: inout TransactionEffects)
@@ -31,14 +32,8 @@ extension TransactionCoordinator {
         return nil
     }
 
-    /// Begins to hold the keys in order.
-    /// - Parameter shards: The only shards that a commit waits for, before it asks the others in parallel.
-    mutating func order(
-        _ job: inout TransactionJob,
-        only shards: [ShardID]? = nil,
-        _ now: Instant,
-        _ effects: inout TransactionEffects
-    )
+    /// Begins to hold the keys.
+    mutating func order(_ job: inout TransactionJob, _ now: Instant, _ effects: inout TransactionEffects)
         -> TransactionResult?
     {
         giveBack(&job, &effects)
@@ -48,13 +43,24 @@ extension TransactionCoordinator {
         // One shard's keys are taken in order by the transaction itself.
         if job.isCommit, job.parts.count == 1 { return attempt(&job, now, &effects) }
         job.values = Array(repeating: LineData(value: nil, version: .zero), count: job.keys.count)
-        job.enter(.ordering)
-        job.unheld = job.parts.indices.filter { shards?.contains(job.parts[$0].shard) ?? true }[...]
+        job.unheld = ArraySlice(job.parts.indices)
         if job.isLarge { job.unheld = job.unheld.flatMap { job.cut($0, intoPiecesOf: configuration.piece.keys) }[...] }
         job.collected.bytes = 0
-        let first = job.unheld.removeFirst()
-        hold(&job, first, waits: true, now, &effects)
+        holdNext(&job, waits: job.isLarge, now, &effects)
         return nil
+    }
+
+    /// Waits for the lowest part that is not held, or else asks for all of them at once.
+    private mutating func holdNext(
+        _ job: inout TransactionJob,
+        waits: Bool,
+        _ now: Instant,
+        _ effects: inout TransactionEffects
+    ) {
+        let waits = waits || job.unheld.count == 1
+        job.enter(.ordering(waits: waits))
+        let asked = waits ? [job.unheld.removeFirst()] : exchange(&job.unheld, with: [])
+        for part in asked { hold(&job, part, waits: waits, now, &effects) }
     }
 
     /// Each attempt has an id of its own, so that nothing of an earlier one can be taken for a part of it.
@@ -74,7 +80,7 @@ extension TransactionCoordinator {
             job.id,
             job.heldKeys(of: part),
             waits: waits,
-            reads: waits && !job.isCommit
+            reads: job.isOrdering && !job.isCommit
         )
         if job.held.last != job.parts[part].shard { job.held.append(job.parts[part].shard) }
         send(&job, part, request, within: job.deadline.since(now), &effects)
@@ -140,7 +146,7 @@ extension TransactionCoordinator {
         case .failed: break
         }
         switch job.phase {
-        case .ordering: return ordered(&job, part, reply, now, &effects)
+        case .ordering(let waits): return ordered(&job, part, reply, waits: waits, now, &effects)
         case .preparing: return prepared(&job, part, reply, now, &effects)
         default: return decided(&job, reply, now, &effects)
         }
@@ -150,14 +156,19 @@ extension TransactionCoordinator {
         _ job: inout TransactionJob,
         _ part: Int,
         _ reply: TransactionReply,
+        waits: Bool,
         _ now: Instant,
         _ effects: inout TransactionEffects
     ) -> TransactionResult? {
         switch reply {
+        case .answer(.crowded) where !waits:
+            job.held.removeAll { [shard = job.parts[part].shard] in $0 == shard }
+            job.unheld = ArraySlice(min(part, job.unheld.first ?? part)..<job.parts.count)
         case .answer(.refused(.tooLarge)):
             let count = job.parts[part].places.count
-            guard count > 1, mayHoldInPieces(job) else { return collectLargeValues(&job, &effects) }
+            guard count > 1, job.isHold else { return collectLargeValues(&job, &effects) }
             job.isLarge = true
+            guard waits else { return order(&job, now, &effects) }
             job.unheld = ArraySlice(job.cut(part, intoPiecesOf: (count + 3) / 4)) + job.unheld
         case .answer(.held(let values)) where job.isLarge:
             job.collected.bytes += values.reduce(0) { $0 + $1.bytes }
@@ -167,15 +178,21 @@ extension TransactionCoordinator {
         case .answer(.held): break
         default: return fail(&job, reply, now, &effects)
         }
-        if let next = job.unheld.popFirst() {
-            hold(&job, next, waits: true, now, &effects)
+        guard job.awaited == 0 else { return nil }
+        if let next = job.unheld.first {
+            while !waits, let shard = job.held.last, shard > job.parts[next].shard, !leavesOut(.waitsWithHigherKeys) {
+                effects.send.append(
+                    (takeNumber(), job.held.removeLast(), .release(job.id), configuration.cleanupTimeout)
+                )
+            }
+            holdNext(&job, waits: job.isLarge || !waits, now, &effects)
             return nil
         }
         switch job.goal {
         case .commit: break
-        case .hold(isClusterWide: true): return seen(&job, now, &effects)
+        case .hold: return seen(&job, now, &effects)
         // A hold may have been lost, or given by a deposed home, so the logs have to confirm what was read.
-        case .consistentRead, .hold: job.steps = zip(job.keys, job.values).map { TransactionStep($0, if: $1.condition) }
+        case .consistentRead: job.steps = zip(job.keys, job.values).map { TransactionStep($0, if: $1.condition) }
         }
         return attempt(&job, now, &effects)
     }
@@ -192,7 +209,6 @@ extension TransactionCoordinator {
         // Only a crowd is worth another attempt, so any other setback counts more.
         default: if job.setback == nil || job.setback == .answer(.crowded) { job.setback = reply }
         }
-        if reply == .answer(.crowded) { crowded.note(job.parts[part].places.map { job.keys[$0] }) }
         guard job.awaited == 0 || leavesOut(.decidedBySome) && part != job.decider else { return nil }
         if let setback = job.setback { return fail(&job, setback, now, &effects) }
         return decide(&job, .decide(job.id, others: job.prepared, job.steps(of: job.decider)), &effects)

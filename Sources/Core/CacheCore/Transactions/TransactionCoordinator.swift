@@ -52,7 +52,6 @@ package struct TransactionCoordinator: Sendable {
     /// The jobs that have something to do at a time, whether or not an answer comes.
     var resting = OrderedMap<UInt64, Instant>()
     private var turns = TransactionTurns()
-    var crowded = CrowdedKeys()
     private var woken: [UInt64] = []
     private var lastNumber: UInt64 = 0
 
@@ -92,10 +91,10 @@ package struct TransactionCoordinator: Sendable {
             (job.goal, job.keys) = (.commit(durability), commit.steps.map(\.key))
             job.steps = commit.markedSteps(isHeld: !job.held.isEmpty && !configuration.isWrittenBack)
         case .consistentRead(let keys): job.read(keys)
-        case .hold(let keys, let isClusterWide):
-            job.goal = .hold(isClusterWide: isClusterWide)
+        case .hold(let keys):
+            job.goal = .hold
             job.read(keys)
-            job.isLarge = mayHoldInPieces(job) && job.keys.count > configuration.entry.keys
+            job.isLarge = job.keys.count > configuration.entry.keys
         }
         if job.keys.count > (job.isLarge ? configuration.maxKeys : EntrySize.largest.keys) { refusal = .tooLarge }
         if job.keys.contains(where: \.isTooLong) { refusal = .keyTooLong }
@@ -243,10 +242,7 @@ package struct TransactionCoordinator: Sendable {
         guard !job.keys.isEmpty else { return seen(&job, now, &effects) }
         switch job.goal {
         case .commit where job.isLarge: return beginPieces(&job, now, &effects)
-        case .commit where !job.held.isEmpty: return attempt(&job, now, &effects)
-        case .commit where job.keys.count > 1 && job.writes:
-            let shards = crowded.takeShards(of: job.keys, in: job.layout)
-            return shards.isEmpty ? attempt(&job, now, &effects) : order(&job, only: shards, now, &effects)
+        case .commit where !job.held.isEmpty || job.keys.count > 1 && job.writes: return attempt(&job, now, &effects)
         case .commit(let durability):
             guard let payload = job.singleWrite else {
                 if job.steps[0].operations.contains(where: { $0.isOfCollection }) {
@@ -257,8 +253,8 @@ package struct TransactionCoordinator: Sendable {
             job.enter(.writing(answers: nil))
             call(&job, 0, .write(payload, durability), &effects)
             return nil
-        case .hold(isClusterWide: true): return order(&job, now, &effects)
-        case .hold, .consistentRead: break
+        case .hold: return order(&job, now, &effects)
+        case .consistentRead: break
         }
         return collect(&job, before: nil, &effects)
     }

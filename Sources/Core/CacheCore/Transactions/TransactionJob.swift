@@ -6,7 +6,7 @@ struct TransactionJob: Sendable {
     enum Goal: Sendable {
         case commit(CacheDurability)
         case consistentRead
-        case hold(isClusterWide: Bool)
+        case hold
     }
 
     enum Phase: Sendable {
@@ -15,8 +15,8 @@ struct TransactionJob: Sendable {
         case collecting(before: [LineData]?)
         /// One key goes the way of a single write. If the coordinator has worked out the answers, they stand here.
         case writing(answers: [CacheAnswer]?)
-        /// It waits for the hold of one shard after the other.
-        case ordering
+        /// It waits for the hold of one shard, or asks for those of all remaining shards without waiting.
+        case ordering(waits: Bool)
         /// It waits for the shared holds of its busy keys, and then for the word that they have stood.
         case sharing(inOrder: Bool)
         case confirming
@@ -71,7 +71,7 @@ struct TransactionJob: Sendable {
     /// They ascend by shard, except that the pieces of a hold follow them.
     var parts: [Part] = []
     var held: [ShardID] = []
-    /// The parts that have yet to be held in order.
+    /// The parts that have yet to be held, in their order.
     var unheld: ArraySlice<Int> = []
     /// The shards that have prepared their keys, or may have.
     var prepared: [ShardID] = []
@@ -98,6 +98,10 @@ struct TransactionJob: Sendable {
     var askedValues: [LineData] { asked.map { values[$0] } }
 
     var isCommit: Bool { if case .commit = goal { true } else { false } }
+
+    var isHold: Bool { if case .hold = goal { true } else { false } }
+
+    var isOrdering: Bool { if case .ordering = phase { true } else { false } }
 
     var isLent: Bool { if case .lent = phase { true } else { false } }
 

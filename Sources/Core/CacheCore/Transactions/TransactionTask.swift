@@ -15,10 +15,9 @@ package enum TransactionTask: Sendable {
     case commit(CacheTransaction, CacheDurability, through: TransactionHold? = nil)
     /// Reads the keys as they all were at one moment. A key may be named twice.
     case consistentRead([CacheKey])
-    /// Reads the keys, and keeps this loop's other transactions from them. If it `isClusterWide`, the homes keep all
-    /// other writers from them too, for `HomeConfiguration.holdTime` at most. What is read then counts only once a
-    /// transaction has confirmed it, because a hold may be lost unnoticed.
-    case hold([CacheKey], isClusterWide: Bool)
+    /// Reads the keys, and has their homes keep all others from them, for `HomeConfiguration.holdTime` at most. What is
+    /// read counts only once a transaction has confirmed it, because a hold may be lost unnoticed.
+    case hold([CacheKey])
 }
 
 package enum TransactionResult: Sendable, Equatable {

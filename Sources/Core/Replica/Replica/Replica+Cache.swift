@@ -218,7 +218,7 @@ extension Replica {
             reply(.answer(.cache(.done)), id, to: from, &effects)
         case .consult(_, isBehind: false): answerAtOnce(query, id, from: from, now, &effects)
         case .peek(let keys, let maxBytes):
-            var room = min(Int(clamping: maxBytes), ConvoyLimits.bytes)
+            var room = min(Int(clamping: maxBytes), EntrySize.piece.bytes)
             let values = keys.map { room < 0 ? nil : peek($0, now: now)?.fitting(&room) }
             reply(.answer(.cache(.peeked(values))), id, to: from, &effects)
         case .take: invariantFailure("a change was taken for a read")

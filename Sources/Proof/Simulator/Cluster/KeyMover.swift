@@ -40,7 +40,7 @@ extension Scenario {
         movingKeys(
             "slot-commits",
             "slots move under transactions, scripts and lists",
-            in: ["commits", "commits-lag", "commits-eviction", "convoys", "job-queues", "collections", "pieces"]
+            in: ["commits", "commits-lag", "commits-eviction", "rounds", "job-queues", "collections", "pieces"]
         ),
         movingKeys(
             "slot-commands",

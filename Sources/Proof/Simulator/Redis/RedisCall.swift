@@ -126,7 +126,6 @@ extension SimProcess {
     func scriptHost(for connection: Connection, context: FixedContext) -> ScriptHost? {
         guard let budget = engine?.context.budget else { return nil }
         let shared = scripts.loop(connection.port.loop, budget)
-        world.options.plant(in: shared)
         return ScriptHost(scripts, loop: shared, accessContext: connection.caller.accessContext, context: context)
     }
 

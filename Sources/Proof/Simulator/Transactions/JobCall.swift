@@ -13,7 +13,7 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     let number: Int
     /// The number of times that the script has run to its end.
     private(set) var runs = 0
-    /// Whether the script has seen a write that the log lacked, as the later members of a convoy do.
+    /// Whether the script has seen a write that the log lacked, as the later members of a round do.
     private(set) var hasFollowedOthers = false
     private(set) var hasListedAtLeader = false
     let job: ClientJob
@@ -24,7 +24,7 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     /// What this run's listing has shown, and whether that is promised to be of the same moment as the rest.
     private var listing: [CacheKey]?
     private var isAtLeader = false
-    /// Whether the script is too long for a convoy.
+    /// Whether the script is too long for a round.
     private let isLong: Bool
     /// The call of which this is one run. Several nodes may run it, and the last need not be the one that counts.
     private let original: JobCall?
@@ -133,7 +133,7 @@ final class JobCall: ScriptRun, @unchecked Sendable {
         for (step, key) in zip(job.steps, keys) {
             guard case .read(let old) = overlay.perform(.read(key)) else { invariantFailure("a known key can be read") }
             seen.append(SerialOrder.list(old.value))
-            if transactions.swarm.hasConvoys, old.value?.count ?? 0 > transactions.keys[step.key].logged?.count ?? 0 {
+            if transactions.swarm.hasRounds, old.value?.count ?? 0 > transactions.keys[step.key].logged?.count ?? 0 {
                 original?.hasFollowedOthers = true
             }
             for request in requests(for: step, having: LineData(value: old.value, version: old.version)) {
@@ -181,7 +181,7 @@ final class JobCall: ScriptRun, @unchecked Sendable {
         return .ended(.array(seen.map { $0.map { .array($0.map { .integer(Int64($0)) }) } ?? .null }))
     }
 
-    func takeUsedSteps() -> Int { isLong ? ConvoyLimits.memberSteps + 1 : ScriptProgress.stepsPerCall }
+    func takeUsedSteps() -> Int { isLong ? RoundLimits.memberSteps + 1 : ScriptProgress.stepsPerCall }
 
     func answer(_ result: CacheResult) { listing = if case .keys(let found) = result { found } else { [] } }
 

@@ -87,7 +87,7 @@ final class SimTransactions {
                 return SerialOrder.Step(key, .remove)
             }
             // A write of one key may share its entry with appends, which the log would then never show.
-            if count > 1, !swarm.hasConvoys, random.chance(1, in: 8) { return SerialOrder.Step(key, .replace) }
+            if count > 1, !swarm.hasRounds, random.chance(1, in: 8) { return SerialOrder.Step(key, .replace) }
             return SerialOrder.Step(key, random.chance(2, in: 3) ? .append : .nothing)
         }
     }

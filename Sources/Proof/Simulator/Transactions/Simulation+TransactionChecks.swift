@@ -85,8 +85,8 @@ extension Simulation {
             guard let process = node.process, let context = process.engine?.context else { continue }
             for loop in context.loops {
                 if !loop.cache.coordinator.isIdle { missing.append("node \(node.index) coordinates") }
-                if !process.scripts.loop(loop.loop, context.budget).convoyTable.isIdle {
-                    missing.append("node \(node.index) has a convoy")
+                if process.scripts.loop(loop.loop, context.budget).hasRounds {
+                    missing.append("node \(node.index) has a round")
                 }
             }
             for host in node.hosted where host.replica.leadership.home.hasGroups {

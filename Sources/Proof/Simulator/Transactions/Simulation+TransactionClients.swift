@@ -45,21 +45,20 @@ extension Simulation {
         guard let budget = process.engine?.context.budget else { return }
         let call = JobCall(job, transactions)
         let shared = process.scripts.loop(connection.port.loop, budget)
-        options.plant(in: shared)
         let followers = call.drawFollowers()
         let calls = [call] + followers.map(\.call)
         let host = ScriptHost(process.scripts, loop: shared, accessContext: connection.caller.accessContext) {
-            [options] _, script, host in
-            // The script may have moved to another loop.
-            options.plant(in: host.loop)
-            return (calls.first { [$0.number] == SerialOrder.list(script.arguments[0]) } ?? call).started()
+            _,
+            script,
+            _ in
+            (calls.first { [$0.number] == SerialOrder.list(script.arguments[0]) } ?? call).started()
         }
         let own = call.makeRequest()
         let pipeline = RequestTransaction(pipeline: [own.asTransaction] + followers.map(\.transaction))
         let request = followers.isEmpty ? own : .transaction(pipeline)
         sentScripts.note(request, of: host)
-        // A convoy's members share one write, in which the log shows each of them only if all append.
-        host.needsVersions = !transactions.swarm.hasConvoys
+        // A round's members share one write, in which the log shows each of them only if all append.
+        host.needsVersions = !transactions.swarm.hasRounds
         let endFlush = job.kind == .flush ? beginFlush(at: process, transactions) : nil
         let answered = process.whileAlive { [unowned self] (result: CacheResult) in
             note(job.node.index, "call \(call.number) of \(job.kind) \(job.steps): \(result)")
@@ -69,7 +68,7 @@ extension Simulation {
             if call.runs > 1 { probes.hit(.commitConflict) }
             if call.hasListedAtLeader { probes.hit(.keysListed) }
             endFlush?(result)
-            if call.hasFollowedOthers { probes.hit(.convoyShared) }
+            if call.hasFollowedOthers { probes.hit(.roundShared) }
             end(job, transactions, results[0])
         }
         if case .script(let script) = request, let (reply, _, _) = connection.caller.cache.runOnLines(script, by: host)

@@ -21,8 +21,8 @@ struct TransactionSwarm: Sendable {
     var hasDatabases = false
     /// The stores are tiny, and the keys have the policies of `EvictionRules`.
     var evicts = false
-    /// Scripts run in convoys. No key may be mortal or volatile then.
-    var hasConvoys = false
+    /// Scripts run in rounds. No key may be mortal or volatile then.
+    var hasRounds = false
     /// Whether all keys are in one shard, whose leader can then run every transaction.
     var sharesShard = false
     /// The cluster has one shard, and scripts list its keys. These are removed, but do not expire.
@@ -66,9 +66,9 @@ struct TransactionSwarm: Sendable {
         hasCollections = true
         volatile = 0
         weights = [25, 15, 25, 40, 10, 3, 0]
-        hasConvoys = random.chance(1, in: 2)
-        hasJobQueues = hasConvoys
-        if hasConvoys { mortal = 0 }
+        hasRounds = random.chance(1, in: 2)
+        hasJobQueues = hasRounds
+        if hasRounds { mortal = 0 }
     }
 }
 
@@ -119,8 +119,8 @@ extension Scenario {
             (transactions.evicts, transactions.hasDatabases, transactions.keys) = (true, true, 8)
             transactions.weights[ClientJob.Kind.flush.rawValue] = 1
         },
-        transactions("convoys", "many scripts on few keys share commits, which meet faults") { swarm, transactions, _ in
-            (transactions.hasConvoys, transactions.mortal, transactions.volatile) = (true, 0, 0)
+        transactions("rounds", "many scripts on few keys share commits, which meet faults") { swarm, transactions, _ in
+            (transactions.hasRounds, transactions.mortal, transactions.volatile) = (true, 0, 0)
             (transactions.clients, transactions.keys) = (12, min(transactions.keys, 3))
             (transactions.thinkMax, transactions.timeout) = (.milliseconds(60), .milliseconds(600))
             transactions.weights = [10, 5, 5, 75, 5, 1, 0]
@@ -130,7 +130,7 @@ extension Scenario {
             swarm,
             transactions,
             random in
-            transactions.hasConvoys = true
+            transactions.hasRounds = true
             transactions.hasJobQueues = true
             transactions.mortal = 0
             transactions.volatile = 0
@@ -147,8 +147,8 @@ extension Scenario {
             if random.chance(1, in: 3) { transactions.useCollections(&random) }
             transactions.sharesShard = true
             transactions.hasJobQueues = random.chance(1, in: 2)
-            transactions.hasConvoys = transactions.hasJobQueues
-            if transactions.hasConvoys { (transactions.mortal, transactions.volatile) = (0, 0) }
+            transactions.hasRounds = transactions.hasJobQueues
+            if transactions.hasRounds { (transactions.mortal, transactions.volatile) = (0, 0) }
             transactions.clients = 8
             transactions.thinkMax = .milliseconds(10 << random.below(3))
             swarm.ioThreads = Int(random.below(2))

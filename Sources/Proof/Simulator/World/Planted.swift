@@ -239,17 +239,17 @@ package struct PlantedBug: Sendable {
             others: [.liveness]
         ),
         PlantedBug(name: "holders-forgotten", scenario: "commits-lag", checker: .commitOrder, seeds: 30, knownSeed: 2),
-        PlantedBug(name: "answered-after-conflict", scenario: "convoys", checker: .commitAtomicity, seeds: 10),
+        PlantedBug(name: "answered-after-conflict", scenario: "rounds", checker: .commitAtomicity, seeds: 10),
         PlantedBug(
             name: "repeated-after-unknown",
-            scenario: "convoys",
+            scenario: "rounds",
             checker: .commitAtomicity,
             seeds: 100,
             knownSeed: 3
         ),
         PlantedBug(
             name: "answered-before-commit",
-            scenario: "convoys",
+            scenario: "rounds",
             checker: .commitAtomicity,
             seeds: 20,
             others: [.commitOrder]
@@ -314,6 +314,8 @@ package struct PlantedBug: Sendable {
             seeds: 20,
             others: [.commitAtomicity]
         ),
+        PlantedBug(name: "hold-unconfirmed", scenario: "commits-lag", checker: .commitOrder, seeds: 60),
+        PlantedBug(name: "waits-with-higher-keys", scenario: "commits-calm", checker: .liveness, seeds: 20),
         PlantedBug(name: "lost-shares-trusted", scenario: "readers", checker: .commitOrder, seeds: 100),
         PlantedBug(name: "quiet-keys-unchecked", scenario: "readers", checker: .commitOrder, seeds: 20),
         PlantedBug(

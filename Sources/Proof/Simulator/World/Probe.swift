@@ -29,7 +29,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case historySearched, historyTooLarge
     case commitDone, commitConflict, commitUnknown, commitSnapshot, commitKeysHeld, commitCrowded, commitDecided
     case commitAbandoned, commitOutcomeTold, commitRepeated, commitAmbushed, commitFlushed, commitWithoutRedis
-    case redisFetched, convoyShared, pipelineShared, homePeeked, scriptOnLines, shareConfirmed
+    case redisFetched, roundShared, pipelineShared, homePeeked, scriptOnLines, shareConfirmed
     case draftAtHome, draftLost, popWaited, popAbandoned, everyCommandServed, doubtResolved, subscriberClosed
     case groupWaited, entryClaimed, eventHeard
     case tagRemoved, pieceFollowed, slotMoved, rangeInPieces, commitRedirected, writersFollowed

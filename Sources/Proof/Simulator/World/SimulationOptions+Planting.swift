@@ -7,7 +7,6 @@ import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRaftCore
 import SynclineReplica
-import SynclineServices
 import SynclineStorage
 
 extension SimulationOptions {
@@ -29,12 +28,6 @@ extension SimulationOptions {
             Planting.name.withValue(caseName, operation: run)
         #else
             run()
-        #endif
-    }
-
-    func plant(in scripts: ScriptLoop) {
-        #if PLANTED_BUGS
-            scripts.convoyTable.plantedTransactionBug = bug()
         #endif
     }
 

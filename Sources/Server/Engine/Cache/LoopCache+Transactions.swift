@@ -59,15 +59,10 @@ extension LoopCache {
         begin(.consistentRead(keys), deadline(after: timeout)) { completion(ConsistentReadResult($0)) }
     }
 
-    func hold(
-        _ keys: [CacheKey],
-        isClusterWide: Bool,
-        timeout: Interval?,
-        completion: @escaping (ConsistentReadResult) -> Void
-    ) {
+    func hold(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (ConsistentReadResult) -> Void) {
         if let refusal = refusal(of: keys) { return completion(.failed(refusal)) }
         countReads(keys)
-        begin(.hold(keys, isClusterWide: isClusterWide), deadline(after: timeout)) { completion(.init($0)) }
+        begin(.hold(keys), deadline(after: timeout)) { completion(.init($0)) }
     }
 
     func release(_ hold: TransactionHold) { coordinate { $0.release(hold, now: $1, into: &$2) } }

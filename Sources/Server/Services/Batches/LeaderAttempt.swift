@@ -41,9 +41,8 @@ final class LeaderAttempt: Batch {
     // MARK: At the client's node
 
     /// Returns nil if the transaction is not for a leader.
-    /// - Parameter hasWritten: Whether a script that was expected only to read has turned out to write or to list.
-    static func shard(for body: TransactionBody, on port: any CachePort, hasWritten: Bool) -> ShardID? {
-        suitsLeader(body, hasWritten: hasWritten) ? port.shardForBatch(of: body.transaction.namedKeys) : nil
+    static func shard(for body: TransactionBody, on port: any CachePort, isReader: Bool) -> ShardID? {
+        suitsLeader(body, isReader: isReader) ? port.shardForBatch(of: body.transaction.namedKeys) : nil
     }
 
     /// Call it on the shard's loop. `completion` gets the result, or nil if the leader has declined.
@@ -72,24 +71,19 @@ final class LeaderAttempt: Batch {
 
     /// What only reads keys by their names is better off with the node's lines, which make its next run a hit. A
     /// pipeline of such reads has tried that.
-    private static func suitsLeader(_ body: TransactionBody, hasWritten: Bool) -> Bool {
+    private static func suitsLeader(_ body: TransactionBody, isReader: Bool) -> Bool {
         let transaction = body.transaction
-        guard transaction.requests.count + transaction.checks.count <= BatchLimits.requests else { return false }
+        guard transaction.requests.count + transaction.checks.count <= BatchLimits.requests,
+            !isReader || !transaction.commandEnds.isEmpty || transaction.hasListings,
+            body.host != nil || !transaction.hasScripts,
+            !body.programs.contains(where: { if case .failure? = $0 { true } else { false } })
+        else { return false }
         var bytes = 0
-        var mayWrite = hasWritten
         for place in transaction.requests.indices {
             guard let size = transaction.requests[place].bytesInBatch else { return false }
             bytes += size
-            guard case .script(let call) = transaction.requests[place] else {
-                if !mayWrite {
-                    mayWrite = !transaction.requests[place].writtenKeys.isEmpty || transaction.requests[place].isListing
-                }
-                continue
-            }
-            guard let host = body.host, case .success(let program)? = body.programs[place] else { return false }
-            mayWrite = mayWrite || !call.isReadOnly && !program.isReadOnly && !host.store.isReader(program)
         }
-        return (mayWrite || !transaction.commandEnds.isEmpty) && bytes <= BatchLimits.bytes
+        return bytes <= BatchLimits.bytes
     }
 
     var hasPops: Bool { !body.transaction.lonePops.isEmpty }

@@ -8,6 +8,8 @@ import SynclineScriptCore
 /// The node's own lines as the source of a script that is expected only to read. Such a run is to a transaction what a
 /// hit is to a read, so the source gives only few and short keys.
 final class LineSource: KeySource {
+    static let maxKeys = 32
+
     private let port: any CachePort
     private var hits = 0
     private var room = RequestBudget.unit
@@ -15,7 +17,7 @@ final class LineSource: KeySource {
     init(_ port: any CachePort) { self.port = port }
 
     func value(of key: CacheKey) -> LineData? {
-        guard hits < ConvoyLimits.memberKeys, let read = port.held(key, maxBytes: room) else { return nil }
+        guard hits < Self.maxKeys, let read = port.held(key, maxBytes: room) else { return nil }
         hits += 1
         room = max(0, room - read.data.bytes)
         return read.data
@@ -33,7 +35,7 @@ final class LineSource: KeySource {
                 && (!overlay.hasBeenWritten || PlantedServiceBug.lineScriptWrites.isPlanted)
         }
         guard hasEnded, case .scripted(let reply) = body.results[0], isOneMoment(&overlay) else {
-            if !hasEnded, !overlay.lacksKey || overlay.hasBeenWritten { host.store.note(program, onlyReads: false) }
+            if !hasEnded, !overlay.lacksKey || overlay.hasBeenWritten { host.store.readers.set(program, false) }
             port.discount(hits: hits)
             return nil
         }

@@ -42,7 +42,7 @@ package final class ScriptHost {
     package let store: ScriptStore
     package let loop: ScriptLoop
     package let accessContext: AccessContext
-    /// Whether the connection needs a version for each of its changes, which the members of a convoy do not get.
+    /// Whether the connection needs a version for each of its changes, which the members of a round do not get.
     package var needsVersions = false
     /// Whether the client is another node's, and whether a script has then asked for what only that node can give.
     package internal(set) var isGuest = false

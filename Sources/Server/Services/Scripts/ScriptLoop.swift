@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-package import SynclineCacheCore
 import SynclineLoopSupport
 package import SynclineScriptCore
 
-/// What the scripts of one event loop share: their convoys, and the machines, which are costly to make.
+/// What the scripts of one event loop share: their rounds, and the machines, which are costly to make.
 package final class ScriptLoop {
     static let idleMachines = 8
 
-    let convoys = Convoys()
+    let rounds = Rounds()
     let waitingRoom = WaitingRoom()
     private let turns: LoopTurns
     private var machines: [ScriptMachine] = []
@@ -15,10 +14,7 @@ package final class ScriptLoop {
 
     init(_ turns: LoopTurns) { self.turns = turns }
 
-    package var convoyTable: ConvoyTable {
-        get { convoys.table }
-        set { convoys.table = newValue }
-    }
+    package var hasRounds: Bool { !rounds.isIdle }
 
     package func takeMachine() -> ScriptMachine { machines.popLast() ?? ScriptMachine() }
 

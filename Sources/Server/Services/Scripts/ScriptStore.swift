@@ -73,7 +73,9 @@ package final class ScriptStore: Sendable {
     let kills = Atomic<Int>(0)
     private let table = Mutex(Table())
     /// The programs whose last run was short and wrote nothing. A wrong entry costs a part of one run.
-    private let readers = Mutex<Set<ObjectIdentifier>>([])
+    let readers = ProgramSet()
+    /// Those whose last run has needed undeclared keys of other shards. A wrong entry costs one hold.
+    let spanners = ProgramSet()
     private let loops = Mutex<[ObjectIdentifier: NIOLoopBound<ScriptLoop>]>([:])
 
     package init(peers: (any RelayPeers)? = nil, metrics: ScriptMetrics = ScriptMetrics()) {
@@ -166,25 +168,12 @@ package final class ScriptStore: Sendable {
 
     /// Returns the call's program if that is expected only to read.
     func reader(for call: ScriptCall) -> ScriptProgram? {
-        guard readers.withLock({ !$0.isEmpty }) else { return nil }
+        guard !readers.isEmpty else { return nil }
         // A writer's text is hashed again for its own run.
         if case .source(let source) = call.body, source.count > Self.maxReaderBytes { return nil }
         var textBytes = 0
         guard case .success(let found) = program(of: call, textBytes: &textBytes) else { return nil }
-        return isReader(found) ? found : nil
-    }
-
-    func isReader(_ program: ScriptProgram) -> Bool { readers.withLock { $0.contains(ObjectIdentifier(program)) } }
-
-    func note(_ program: ScriptProgram, onlyReads: Bool) {
-        readers.withLock { readers in
-            if readers.count > Self.maxScripts { readers = [] }
-            if onlyReads {
-                readers.insert(ObjectIdentifier(program))
-            } else {
-                readers.remove(ObjectIdentifier(program))
-            }
-        }
+        return readers.contains(found) ? found : nil
     }
 
     /// Returns the script's digest, and tells the other nodes of a script that is new.
@@ -239,5 +228,25 @@ package final class ScriptStore: Sendable {
         let made = NIOLoopBound(ScriptLoop(budget.turns(on: loop)), eventLoop: loop)
         loops.withLock { $0[ObjectIdentifier(loop)] = made }
         return made.value
+    }
+}
+
+/// Programs that have lately behaved in some way. It is only a hint, so it forgets all when it is full.
+struct ProgramSet: ~Copyable, Sendable {
+    private let programs = Mutex<Set<ObjectIdentifier>>([])
+
+    var isEmpty: Bool { programs.withLock { $0.isEmpty } }
+
+    func contains(_ program: ScriptProgram) -> Bool { programs.withLock { $0.contains(ObjectIdentifier(program)) } }
+
+    func set(_ program: ScriptProgram, _ isMember: Bool) {
+        programs.withLock { programs in
+            if programs.count > ScriptStore.maxScripts { programs = [] }
+            if isMember {
+                programs.insert(ObjectIdentifier(program))
+            } else {
+                programs.remove(ObjectIdentifier(program))
+            }
+        }
     }
 }

@@ -48,6 +48,17 @@ final class TransactionBody {
     /// Its script, if it is nothing else.
     var script: ScriptProgram? { programs.count == 1 ? try? programs[0]?.get() : nil }
 
+    /// Whether any request is expected to write. A script is, unless its last run has only read.
+    var mayWrite: Bool {
+        transaction.requests.indices.contains { place in
+            guard case .script(let call) = transaction.requests[place] else {
+                return !transaction.requests[place].writtenKeys.isEmpty
+            }
+            guard let host, case .success(let program)? = programs[place] else { return false }
+            return !call.isReadOnly && !program.isReadOnly && !host.store.readers.contains(program)
+        }
+    }
+
     // MARK: An attempt
 
     func restart() {

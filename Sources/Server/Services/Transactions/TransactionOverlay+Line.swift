@@ -15,7 +15,7 @@ extension TransactionOverlay {
         var isShown = false
         /// Whether a request has done more than to look at the key.
         var isUsed = false
-        /// Whether the convoy's running member has used the key.
+        /// Whether the round's running member has used the key.
         var isTouched = false
         /// The operations for the key's home, or nil unless the key is forwarded.
         var forwarded: [CacheOperation]?
@@ -28,15 +28,32 @@ extension TransactionOverlay {
             if let base { base.value == nil } else { PlantedServiceBug.unreadKeyIsAbsent.isPlanted }
         }
 
-        /// Whether the key is a part of the commit, and its bytes if so.
+        /// Whether the key is a part of the commit.
         var isNeeded: Bool { isSeen || draft.isChanged }
-        @inline(__always) var neededBytes: Int { isNeeded ? (base?.bytes ?? 0) + draft.changedBytes : 0 }
+
+        /// Returns whether the key, which that earlier state of the line may have created, may be gone again.
+        func undoesCreation(in before: Line) -> Bool {
+            guard let forwarded, let earlier = before.forwarded else {
+                return draft.current.value == nil && before.draft.current.value != nil && before.base?.value == nil
+            }
+            return forwarded[earlier.count...].contains(where: \.removes) && !earlier.allSatisfy(\.removes)
+        }
 
         /// The line's operations in the `CacheTransaction`.
         var operations: [CacheOperation] {
             if let forwarded { return forwarded }
             let staysAbsent = isSeen && wasAbsent && draft.current.value == nil
             return draft.isChanged && !staysAbsent ? draft.operations : []
+        }
+    }
+}
+
+extension CacheOperation {
+    fileprivate var removes: Bool {
+        switch self {
+        case .remove: true
+        case .set(_, .after(let milliseconds), _, _), .expire(.after(let milliseconds), _, _): milliseconds <= 0
+        default: false
         }
     }
 }

@@ -25,13 +25,13 @@ package struct TransactionOverlay {
     private var places = KeyIndex()
     /// The drafts as they were at the savepoint.
     private var saved: [Int: KeyDraft]?
-    /// The lines that the convoy's running member has used, as they were before.
+    /// The lines that the round's running member has used, as they were before.
     private var journal: [(place: Int, before: Line)]?
-    /// The keys and the bytes that the earlier members need.
-    private var earlier = (keys: 0, bytes: 0)
+    /// The bytes of the operations that go to their homes.
+    private(set) var forwardedBytes = 0
     /// Whether any request has written.
     private(set) var hasBeenWritten = false
-    /// Whether the transaction or the convoy's running member has written, and whether any began by needing room.
+    /// Whether the transaction or the round's running member has written, and whether any began by needing room.
     private var hasMemberWritten = false
     private var beginsByAdding = false
     /// The bytes that the lines take beside their values.
@@ -42,12 +42,10 @@ package struct TransactionOverlay {
     /// The messages that leave after the commit, and their number at the savepoint.
     private var messages: [ChannelMessage] = []
     private var savedMessages = 0
-    /// Whether any request has published, also in an earlier member of the convoy.
-    private(set) var hasPublished = false
     var consultations = Consultations()
     /// Whether a request has been given the members of a collection, which may be the names of keys.
     var hasListedMembers = false
-    /// Those of the transaction or of the convoy's running member.
+    /// Those of the transaction or of the round's running member.
     private(set) var lookups = KeyLookups()
     /// Whether the homes have answered, so that only the reads of forwarded keys are new.
     private var hasOutcomes = false
@@ -73,7 +71,7 @@ package struct TransactionOverlay {
     var keys: [CacheKey] { places.keys }
     var usedKeys: [CacheKey] { ownKeys { $0.isUsed } }
 
-    /// Shows the places of the transaction's lines, without those that only other members of its convoy have used.
+    /// Shows the places of the transaction's lines, without those that only other members of its round have used.
     @inline(__always) private func visitOwnPlaces(_ body: (Int) -> Void) {
         for number in 0..<(journal?.count ?? lines.count) { body(journal?[number].place ?? number) }
     }
@@ -163,7 +161,7 @@ package struct TransactionOverlay {
         }.distinct
     }
 
-    /// A key that an earlier member of a convoy has changed is no longer as it was watched.
+    /// A key that an earlier member of a round has changed is no longer as it was watched.
     mutating func meets(_ check: CacheCheck, isFirst: Bool) -> Bool {
         let place = touch(check.key)
         fetch(at: place)
@@ -204,35 +202,22 @@ package struct TransactionOverlay {
         consultations.dropRequest()
     }
 
-    // MARK: Convoys
+    // MARK: Rounds
 
-    mutating func beginMember() {
+    /// - Parameter messages: What it has published, if it is performed a second time.
+    mutating func beginMember(messages: [ChannelMessage] = []) {
         journal = []
         hasMemberWritten = false
         lookups = KeyLookups()
-        messages = []
+        self.messages = messages
         consultations.dropRequest()
     }
 
-    /// The keys and the bytes that the members so far need.
-    var needed: (keys: Int, bytes: Int) {
-        (journal ?? []).reduce(into: earlier) { sum, entry in
-            if lines[entry.place].isNeeded, !entry.before.isNeeded { sum.keys += 1 }
-            sum.bytes += lines[entry.place].neededBytes - entry.before.neededBytes
-        }
-    }
-
     /// Whether a key that the earlier members have created is gone again, which would hide it from those who watch it.
-    var undoesCreation: Bool {
-        (journal ?? []).contains {
-            lines[$0.place].draft.current.value == nil && $0.before.draft.current.value != nil
-                && $0.before.base?.value == nil
-        }
-    }
+    var undoesCreation: Bool { (journal ?? []).contains { lines[$0.place].undoesCreation(in: $0.before) } }
 
     /// Keeps what the member has done. The next one is told only of the keys that are returned to it.
     mutating func keepMember() {
-        earlier = needed
         for (place, _) in journal.take() ?? [] {
             lines[place].isShown = false
             lines[place].isUsed = false
@@ -267,7 +252,6 @@ package struct TransactionOverlay {
         case .collections(let asked): return perform(asked)
         case .publish(let message):
             messages.append(message)
-            hasPublished = true
             bytes += message.bytes
             hasBeenWritten = true
             return .announced(message.topic)
@@ -412,6 +396,7 @@ package struct TransactionOverlay {
         }
         let capacity = lines[place].forwarded?.capacity ?? 0
         lines[place].forwarded?.append(operation)
+        forwardedBytes += operation.argumentBytes
         // Keys that are written in turns all outgrow their lists within one slice.
         touchedBytes += ((lines[place].forwarded?.capacity ?? 0) - capacity) * MemoryLayout<CacheOperation>.stride
         return CacheWritten(.done, .zero)

@@ -38,25 +38,6 @@ struct TransactionPlan {
     /// Whether the homes can answer all of it, so that nothing has to be read.
     var isForwarded: Bool { read.isEmpty && !forwarded.isEmpty }
 
-    /// Whether a convoy may carry the transaction out. What the homes can answer meets no conflict, so it gains only if
-    /// its keys have a log entry to share.
-    func suitsConvoy(_ transaction: RequestTransaction, isLogged: (CacheKey) -> Bool) -> Bool {
-        let requests = transaction.requests
-        guard requests.count <= ConvoyLimits.memberRequests, named.count <= ConvoyLimits.memberKeys else {
-            return false
-        }
-        guard !forwarded.isEmpty else {
-            return requests.contains {
-                switch $0 {
-                case .script(let call): !call.isReadOnly
-                case .publish: true
-                default: !$0.writtenKeys.isEmpty
-                }
-            }
-        }
-        return forwarded.allSatisfy(isLogged)
-    }
-
     /// The keys of a transaction, gathered request by request so that a long one can pause.
     struct Survey {
         private let encryption: EncryptingCachePort?

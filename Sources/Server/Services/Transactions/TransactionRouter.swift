@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
-import Synchronization
 import SynclineCacheCore
 import SynclinePrimitives
 
@@ -9,22 +8,17 @@ import SynclinePrimitives
 final class TransactionRouter: Sendable {
     private let shardLoops: [any EventLoop]
     private let ports: @Sendable (any EventLoop) -> CachePorts
-    private let hotKeys = Mutex(ContendedKeys())
 
     init(shardLoops: [any EventLoop], ports: @escaping @Sendable (any EventLoop) -> CachePorts) {
         self.shardLoops = shardLoops
         self.ports = ports
     }
 
-    /// From now on the key decides, even for transactions that name another first.
-    func noteHot(_ key: CacheKey) { hotKeys.withLock { $0.noteConflict(key) } }
-
     func loop(of shard: ShardID) -> any EventLoop { shardLoops[Int(shard.rawValue)] }
 
-    /// A node has one convoy for a key, on this loop.
+    /// Returns the loop whose rounds a transaction of these keys joins.
     func loop(for keys: [CacheKey]) -> any EventLoop {
-        let hot = keys.count > 1 ? hotKeys.withLock { keys.filter($0.contains).min() } : nil
-        return loop(of: CacheKey.shard(hash: (hot ?? keys.first ?? CacheKey([])).hash, count: shardLoops.count))
+        loop(of: CacheKey.shard(hash: (keys.first ?? CacheKey([])).hash, count: shardLoops.count))
     }
 
     /// Runs the transaction on another loop, and calls `completion` on the service's own.

@@ -9,23 +9,35 @@ import SynclineScriptCore
 import SynclineTelemetry
 
 /// Takes one transaction from its arrival to its answer. One that writes is first offered to the leader of its keys.
-/// Otherwise each attempt reads the keys, performs the requests on an overlay at this node, and commits the result on
-/// the condition that what was read still holds.
-///
-/// After a conflict it begins anew. The second attempt takes its turn among this loop's transactions, and from the
-/// third on the homes hold the keys for it, first come first served, so that none is overtaken for ever. A short one
-/// makes these attempts in a convoy, and so does a first attempt on a crowded key.
+/// Otherwise each attempt is a `Round` at this node, for which the homes hold the keys. After a conflict the next
+/// attempt holds all keys that the last one has used, first come first served, so that none is overtaken for ever.
 final class TransactionRun {
     /// What a transaction has moved to another loop for.
     enum Way {
         case batch(ShardID)
-        case convoy
+        case round
+    }
+
+    /// How it goes on after an attempt that has done nothing.
+    enum Fate {
+        /// The attempt was in vain, and counts.
+        case again
+        /// The attempt does not count.
+        case later
+        /// Nor does it then, and the transaction shares no further round.
+        case alone
+        /// Nor does it when a shard has not answered. The next attempt waits for that alone, and holds nothing.
+        case unheld
     }
 
     /// The most bytes that the values that were read and changed, and the results, may have together.
     /// A value that is read counts again when it is returned or written, and replies and conditions come on top.
     static let maxBytes = 2 * TransactionLimits.bytes + 16 << 20
     static let maxAttempts = 256
+    /// The attempt from which all keys are held, also those that it only reads and those that need no log.
+    private static let heldAttempt = 3
+    /// The last attempt that it shares with others, whose conflicts count too.
+    private static let lastSharedAttempt = 6
     /// The number of timeouts that a transaction may take as long as it advances.
     private static let longRun: Int64 = 12
     /// The bytes from which a transaction waits for room in the budget, and the time between two looks.
@@ -39,19 +51,25 @@ final class TransactionRun {
     private let latestDeadline: NIODeadline
     private var programBytes = 0
     private var reservation = Reservation()
-    private var attempts = 0
+    private(set) var attempts = 0
+    private var lastFate: Fate?
     /// The slices in which its latest attempt has advanced.
     var slices = 0
     private var isBeginningAttempt = false
     private var isAttemptDue = false
-    private(set) var wasOffered = false
-    /// The loop's convoys, or nil once the transaction has to run alone.
-    var convoys: Convoys?
-    /// The keys that its last attempt has used, and those that a convoy could not peek at.
+    private var wasOffered = false
+    /// Whether it has named only keys of one shard, and yet its leader has not run it.
+    private var hasMissedLeader = false
+    /// Whether it is expected only to read.
+    private(set) var isReader = false
+    /// The loop's rounds, or nil if the transaction has to run alone.
+    private var rounds: Rounds?
+    /// The keys that its last attempt has used.
     var usedKeys: [CacheKey] = []
-    var unpeeked: [CacheKey] = []
-    /// The key at which it was last overtaken.
-    private var lost: CacheKey?
+    /// The keys that it names and those that it has used, when the attempt began.
+    private(set) var knownKeys: [CacheKey] = []
+    /// Whether a commit of those is answered only when Redis has it.
+    private(set) var waitsForRedis = false
     /// The number of times that it has listed keys, and whether a script has then begun anew with a `KeySweep`.
     var listings = 0
     private(set) var isSweeping = false
@@ -92,16 +110,16 @@ final class TransactionRun {
         guard body.plan.named.count <= service.port.maxTransactionKeys else {
             return answer(.failed(.tooLargeTransaction))
         }
-        let onlyReads = !body.programs.isEmpty && body.programs.allSatisfy { (try? $0?.get())?.isReadOnly == true }
-        if let host, !host.needsVersions, !onlyReads,
-            body.plan.suitsConvoy(body.transaction, isLogged: { service.port.isLogged($0) })
+        // What the homes can answer meets no conflict, so it gains only if its keys have a log entry to share.
+        if let host, !host.needsVersions, requests.count <= RoundLimits.memberSize,
+            body.plan.forwarded.allSatisfy(service.port.isLogged)
         {
-            if mayMove, let router = service.router, case let loop = router.loop(for: body.plan.named),
+            if mayMove, !isReader, let router = service.router, case let loop = router.loop(for: body.plan.named),
                 loop !== service.loop
             {
-                return router.run(body, by: .convoy, on: loop, from: service, completion: completion)
+                return router.run(body, by: .round, on: loop, from: service, completion: completion)
             }
-            convoys = host.loop.convoys
+            rounds = host.loop.rounds
         }
         if first > 0 { service.turns.take(attempt) } else { attempt() }
     }
@@ -123,19 +141,24 @@ final class TransactionRun {
 
     private func take(_ way: Way?) {
         wasOffered = way != nil
+        isReader = !body.mayWrite
         switch way {
         case .batch(let shard): offer(to: shard)
-        case .convoy: runAtOwnNode(mayMove: false)
-        case nil: if !beginAtLeader(hasWritten: false) { runAtOwnNode(mayMove: true) }
+        case .round: runAtOwnNode(mayMove: false)
+        case nil: if !beginAtLeader() { runAtOwnNode(mayMove: true) }
         }
     }
 
     /// Returns false, and does nothing, unless the transaction is offered to its leader, which happens once at most.
-    func beginAtLeader(hasWritten: Bool) -> Bool {
-        guard !wasOffered else { return false }
-        let shard = LeaderAttempt.shard(for: body, on: service.port, hasWritten: hasWritten)
-        wasOffered = shard != nil || hasWritten
-        guard let shard else { return false }
+    func beginAtLeader() -> Bool {
+        guard !wasOffered, let shard = LeaderAttempt.shard(for: body, on: service.port, isReader: isReader) else {
+            return false
+        }
+        wasOffered = true
+        if areKeysSpread, let script = body.script, host?.store.spanners.contains(script) == true {
+            hasMissedLeader = true
+            return false
+        }
         if let router = service.router, case let loop = router.loop(of: shard), loop !== service.loop {
             body.endScript()
             router.run(body, by: .batch(shard), on: loop, from: service, completion: completion)
@@ -148,20 +171,24 @@ final class TransactionRun {
     /// What the leader declines stays on this loop, so that its messages keep their place among those of the batches.
     private func offer(to shard: ShardID) {
         LeaderAttempt.begin(body, at: shard, by: service) { [self] result in
-            guard let result else { return attempts > 0 ? attempt() : runAtOwnNode(mayMove: false) }
-            if case .transacted(let done) = result, !done.hasWritten, done.shown.count <= ConvoyLimits.memberKeys,
+            guard let result else {
+                hasMissedLeader = true
+                return attempts > 0 ? goOn(.later) : runAtOwnNode(mayMove: false)
+            }
+            if case .transacted(let done) = result, !done.hasWritten, done.shown.count <= LineSource.maxKeys,
                 result.weight <= RequestBudget.unit, let script = body.script
             {
-                host?.store.note(script, onlyReads: true)
+                host?.store.readers.set(script, true)
             }
             answer(result)
         }
     }
 
-    /// - Parameter mayMove: Whether it goes on at another loop if that has the convoys of its keys.
+    /// - Parameter mayMove: Whether it goes on at another loop if that has the rounds of its keys.
     private func runAtOwnNode(mayMove: Bool) {
         guard body.transaction.lonePops.isEmpty else { return answer(.failed(.notRunByLeader)) }
-        body.work = 0
+        // A hold brings the versions of absent keys from their homes, as a batch does.
+        if !body.hasMetChecks, !body.transaction.checks.isEmpty { body.meetChecks(onLinesOf: service.port) }
         survey(
             from: 0,
             TransactionPlan.Survey(body.transaction.checks, encryption: service.encryption),
@@ -169,11 +196,27 @@ final class TransactionRun {
         )
     }
 
+    private var areKeysSpread: Bool { service.port.shardForBatch(of: []) == nil }
+
+    /// Remembers whether its script needs undeclared keys of other shards, and would be offered to a leader in vain.
+    /// The overlay is inout only so that it is not copied.
+    func noteShards(on overlay: inout TransactionOverlay) {
+        guard hasMissedLeader, areKeysSpread, let script = body.script else { return }
+        let keys = body.plan.named + overlay.ownKeys { _ in true }
+        host?.store.spanners.set(script, service.port.shardForBatch(of: keys) == nil)
+    }
+
+    /// What was expected only to read has written or listed.
+    func noteWrite() {
+        isReader = false
+        for case .success(let program)? in body.programs { host?.store.readers.set(program, false) }
+    }
+
     // MARK: Attempts
 
     /// Attempts that fail at once must not nest, nor follow each other for long without a pause.
-    func attempt() {
-        if isBeginningAttempt, attempts > ConvoyTable.heldAttempt { return service.turns.take(attempt) }
+    private func attempt() {
+        if isBeginningAttempt, attempts > Self.heldAttempt { return service.turns.take(attempt) }
         isAttemptDue = true
         guard !exchange(&isBeginningAttempt, with: true) else { return }
         while exchange(&isAttemptDue, with: false) { beginAttempt() }
@@ -186,25 +229,55 @@ final class TransactionRun {
         }
         attempts += 1
         body.restart()
-        guard !joinConvoy() else { return }
-        guard attempts > 1 else { return LoneAttempt(of: self).begin() }
-        let keys = (body.plan.named + usedKeys).distinct.prefix(service.port.maxTransactionKeys)
+        body.work = 0
+        knownKeys =
+            usedKeys.isEmpty
+            ? body.plan.named : Array((body.plan.named + usedKeys).distinct.prefix(service.port.maxTransactionKeys))
+        waitsForRedis = knownKeys.contains(where: service.port.waitsForRedis)
+        guard let rounds, !isReader, attempts <= Self.lastSharedAttempt, lastFate != .unheld else {
+            return Round([self], in: nil).begin()
+        }
+        rounds.admit(self)
+    }
+
+    func goOn(_ fate: Fate) {
+        if fate == .again {
+            if body.programs.contains(where: { $0 != nil }) { host?.store.metrics.conflicts.increment() }
+        } else {
+            guard service.loop.now < deadline else { return answer(.failed(.lateTransaction)) }
+            attempts -= 1
+        }
+        if fate == .alone { rounds = nil }
+        lastFate = fate
+        attempt()
+    }
+
+    /// Lines cost less than a hold for what only reads, and for keys that need no log, since a commit through a hold is
+    /// logged. Keys that are too many for one entry can be read beyond the bounds of a hold.
+    func needsHold(of keys: [CacheKey]) -> Bool {
+        guard lastFate != .unheld else { return false }
+        guard keys.count <= EntrySize.largest.keys else { return attempts > 1 }
         // A long attempt is too costly to be lost once more.
-        LoneAttempt(of: self).begin(
-            holding: Array(keys),
-            isClusterWide: attempts >= ConvoyTable.heldAttempt || body.hasPaused || keys.count > EntrySize.largest.keys
+        return attempts >= Self.heldAttempt || body.hasPaused
+            || !isReader && keys.contains(where: service.port.isLogged)
+    }
+
+    func ticket(numbered member: UInt64) -> RoundTicket {
+        RoundTicket(
+            member: member,
+            // Only those who would wait for Redis themselves may wait behind a commit that does.
+            keys: waitsForRedis ? knownKeys.filter(service.port.waitsForRedis) : knownKeys,
+            size: max(knownKeys.count, body.transaction.requests.count),
+            timeout: service.timeout,
+            needsValues: !body.plan.isForwarded
         )
     }
 
-    /// - Parameter counts: Whether the last attempt was in vain, and has not merely found no room.
-    func tryAgain(after key: CacheKey, counts: Bool = true) {
-        lost = key
-        if !counts {
-            attempts -= 1
-        } else if body.programs.contains(where: { $0 != nil }) {
-            host?.store.metrics.conflicts.increment()
-        }
-        attempt()
+    /// Returns whether it may join a round whose keys were held before it came. Their values would not show that a
+    /// watched key has come and gone since.
+    func mayJoinLate(holding isHeld: (CacheKey) -> Bool) -> Bool {
+        body.transaction.checks.isEmpty
+            && knownKeys.allSatisfy { isHeld($0) || usedKeys.isEmpty && service.port.suitsPeek($0) }
     }
 
     /// A transaction that left with only a moment to live would end as unknown on a healthy cluster.
@@ -253,6 +326,7 @@ final class TransactionRun {
             guard (try? reserve(wanted)) != nil else { return awaitRoom(for: wanted, else: problem) }
             extendDeadline()
             attempts -= 1
+            if attempts == 0 { usedKeys = [] }
             attempt()
         }
     }
@@ -288,7 +362,8 @@ final class TransactionRun {
     func beginSweep() {
         isSweeping = true
         attempts = 0
-        convoys = nil
+        rounds = nil
+        usedKeys = []
         renewDeadline()
         attempt()
     }
@@ -299,46 +374,4 @@ final class TransactionRun {
     }
 
     private func renewDeadline() { deadline = freshDeadline }
-
-    // MARK: Convoys
-
-    /// Returns whether a convoy makes this attempt.
-    private func joinConvoy() -> Bool {
-        // A hold may end before its commit, and what the homes can answer need not lose for ever.
-        if attempts > ConvoyTable.heldAttempt, !body.plan.forwarded.isEmpty { convoys = nil }
-        guard let convoys else { return false }
-        let admission = convoys.admit(self, ticket(for: convoys), lost: lost)
-        if admission == .outside { self.convoys = nil }
-        if case .departs(let key) = admission { convoys.depart(key, service) }
-        return admission != .outside && admission != .uncontended
-    }
-
-    private func ticket(for convoys: Convoys) -> ConvoyTicket {
-        var keys = convoys.expectedKeys(of: body)
-        let hasGuesses = attempts == 1 && keys.count > body.plan.named.count
-        if attempts > 1 { keys = (keys + usedKeys + unpeeked).distinct }
-        var ticket = ConvoyTicket(
-            member: convoys.nextMember(),
-            keys: keys,
-            deadline: Instant(deadline),
-            timeout: service.timeout,
-            attempt: attempts
-        )
-        ticket.hasGuesses = hasGuesses
-        ticket.hasChecks = !body.transaction.checks.isEmpty
-        ticket.needsValues = !body.plan.isForwarded
-        // An old peek would not show that a watched key has come and gone.
-        ticket.heldKeys = body.transaction.checks.map { $0.key } + unpeeked
-        for key in keys where !service.port.suitsPeek(key) { ticket.heldKeys.append(key) }
-        return ticket
-    }
-
-    /// The attempt that the convoy was to make does not count.
-    func goAlone() {
-        guard service.loop.now < deadline else { return answer(.failed(.lateTransaction)) }
-        convoys = nil
-        attempts -= 1
-        body.work = 0
-        attempt()
-    }
 }

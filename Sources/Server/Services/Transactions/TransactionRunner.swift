@@ -6,8 +6,7 @@ import SynclinePrimitives
 
 /// Performs transactions on one overlay, fetches what they need, and commits what they have changed.
 ///
-/// Its owner decides how far a transaction may go and what it may wait for. A `LoneAttempt` allows everything, and a
-/// `ConvoyRun` only short work and peeks.
+/// Its `Round` decides how far a transaction may go and what it may wait for.
 final class TransactionRunner {
     /// The reason why a transaction's requests have stopped.
     enum Stop {
@@ -60,13 +59,8 @@ final class TransactionRunner {
     }
 
     /// Reads the keys, and keeps other transactions from them until the commit or `release`.
-    func hold(
-        _ keys: [CacheKey],
-        isClusterWide: Bool,
-        timeout: Interval,
-        then next: @escaping (ConsistentReadResult) -> Void
-    ) {
-        port.hold(keys, isClusterWide: isClusterWide, timeout: timeout) { self.learn(keys, from: $0, then: next) }
+    func hold(_ keys: [CacheKey], timeout: Interval, then next: @escaping (ConsistentReadResult) -> Void) {
+        port.hold(keys, timeout: timeout) { self.learn(keys, from: $0, then: next) }
     }
 
     private func learn(

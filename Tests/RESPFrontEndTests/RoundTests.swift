@@ -4,6 +4,7 @@ import NIOEmbedded
 import SynclineAccessCore
 import SynclineCacheCore
 import SynclinePrimitives
+import SynclineScriptCore
 import Testing
 
 @testable import SynclineFrontEndSupport
@@ -13,8 +14,8 @@ import Testing
 @testable import SynclineServices
 
 /// Each test begins with a commit of `a` under way, which makes it 1. What follows has to wait for it.
-@Suite("Runs of convoys")
-struct ConvoyRunTests {
+@Suite("Rounds")
+struct RoundTests {
     private let increment = "return redis.call('incr', KEYS[1])"
     private let limiter = "MULTI|INCR a|EXPIRE a 9|EXEC"
     private let a = CacheKey("a")
@@ -40,15 +41,55 @@ struct ConvoyRunTests {
         let first = try occupy(CacheTalk())
         let (world, cache) = (first.world, first.cache)
         var talks = try [eval(increment, world), CacheTalk(world)]
-        try talks[1].say(limiter)
+        try talks[1].say("MULTI|INCR a|TTL a|EXEC")
         cache.complete()
         talks.append(try eval("return redis.call('incr', KEYS[1]) * redis.call('ttl', KEYS[1])", world))
         cache.complete()
-        #expect(cache.calls == ["commit a", "turn a", "commit a"])
+        #expect(cache.calls == ["commit a", "hold a", "commit a"])
         #expect(try heard([first] + talks) == ["*2/:1/:1/", "", "", ""])
         cache.complete()
-        #expect(try heard(talks) == [":2/", "*2/:3/:1/", ":36/"])
+        #expect(try heard(talks) == [":2/", "*2/:3/:9/", ":36/"])
         #expect(cache.entries[a]?.value == [0x34] && cache.openHolds.isEmpty)
+        // The values are older than the last member, so time must not stand still for them.
+        #expect(cache.commits.last?.defersExpiry == false)
+    }
+
+    @Test("a script's first attempt holds its keys, and what it has only read is confirmed")
+    func heldAtOnce() throws {
+        let talk = try CacheTalk()
+        #expect(try talk.say(words: "EVAL", increment, "1", "a") == ":1/")
+        #expect(try talk.say(words: "EVAL", "return redis.call('get', KEYS[1])", "1", "a") == "$1/1/")
+        #expect(talk.cache.calls == ["hold a", "commit a", "hold a", "commit a"])
+        #expect(talk.cache.commits.map { $0.steps[0].isWrite } == [true, false] && talk.cache.openHolds.isEmpty)
+        // Only a commit through a hold is logged whatever it does.
+        #expect(talk.cache.commits.map(\.defersExpiry) == [true, false])
+    }
+
+    @Test("a check that fails on held values is confirmed, since a deposed home may have given them")
+    func failedCheck() throws {
+        let talk = try CacheTalk()
+        try talk.say("SET a 1")
+        talk.cache.beforeCommit = { [cache = talk.cache, a] in if cache.commits.isEmpty { cache.remove(a) } }
+        #expect(try talk.say("CACHE.COMMIT IFABSENT a INCREMENT b").hasPrefix("*"))
+        #expect(talk.cache.entries[CacheKey("b")]?.value == [0x31])
+    }
+
+    @Test("a script that was expected to read begins anew on held keys when it writes")
+    func turnsWriter() throws {
+        let talk = try CacheTalk()
+        let script = "if ARGV[1] then redis.call('incr', KEYS[1]) end return redis.call('get', KEYS[1])"
+        try talk.say(words: "EVAL", script, "1", "a")
+        talk.cache.calls = []
+        #expect(try talk.say(words: "EVAL", script, "1", "a", "write") == "$1/1/")
+        #expect(talk.cache.calls.suffix(2) == ["hold a", "commit a"] && talk.cache.commits.count == 2)
+    }
+
+    @Test("a script on a key that needs no log takes no hold")
+    func unloggedScript() throws {
+        let talk = try CacheTalk()
+        talk.cache.isOwner = true
+        #expect(try talk.say(words: "EVAL", increment, "1", "a") == ":1/")
+        #expect(talk.cache.calls == ["snapshot a", "commit a"])
     }
 
     @Test("a script that fails, or lacks a grant, changes nothing and costs the others nothing")
@@ -65,7 +106,7 @@ struct ConvoyRunTests {
         first.cache.completeAll()
         let answers = try heard(talks)
         #expect(answers[0].hasPrefix("-ERR") && answers[1].hasPrefix("-NOPERM") && answers[2] == ":2/")
-        #expect(first.cache.calls == ["commit a", "turn a", "commit a"])
+        #expect(first.cache.calls == ["commit a", "hold a", "commit a"])
     }
 
     @Test("a watched key that an earlier member has changed gives nil")
@@ -79,7 +120,7 @@ struct ConvoyRunTests {
         }
         first.cache.completeAll()
         #expect(try heard(talks) == ["*2/:2/:1/", "*-1/"])
-        #expect(first.cache.calls.suffix(2) == ["turn a", "commit a"])
+        #expect(first.cache.calls.suffix(2) == ["hold a", "commit a"])
     }
 
     @Test("a key is not created and removed in one commit, which its watchers would miss")
@@ -106,13 +147,15 @@ struct ConvoyRunTests {
     func refused() throws {
         let first = try occupy(CacheTalk())
         let talks = try [increment, "return redis.call('get', KEYS[1])"].map { try eval($0, first.world) }
-        first.cache.commitRefusal = .outOfMemory
+        first.cache.beforeCommit = { [cache = first.cache] in
+            cache.commitRefusal = cache.commits.count < 3 ? .outOfMemory : nil
+        }
         first.cache.completeAll()
         let answers = try heard(talks)
         #expect(answers[0].hasPrefix("-OOM") && answers[1] == "$1/1/" && first.cache.openHolds.isEmpty)
     }
 
-    @Test("after a conflict the members run again under a hold, and the next transaction has its key held at once")
+    @Test("after a conflict the members run again together")
     func conflict() throws {
         let first = try occupy(CacheTalk())
         let cache = first.cache
@@ -121,12 +164,37 @@ struct ConvoyRunTests {
         cache.store(a, [0x35])
         cache.completeAll()
         #expect(try heard(talks) == [":6/", ":7/"])
-        cache.holds = false
-        #expect(try talks[0].say(words: "EVAL", increment, "1", "a") == ":8/")
-        #expect(cache.calls == ["commit a", "turn a", "commit a", "hold a", "commit a", "hold a", "commit a"])
+        #expect(cache.calls == ["commit a", "hold a", "commit a", "hold a", "commit a"])
     }
 
-    @Test("a script that cannot peek at a further key takes the next convoy, which holds that too")
+    @Test("when a shard does not answer the hold, each member waits for its keys without holding any")
+    func failedHold() throws {
+        let first = try occupy(CacheTalk())
+        let cache = first.cache
+        let talks = try [CacheTalk(first.world), CacheTalk(first.world)]
+        for (talk, key) in zip(talks, ["b", "c"]) { try talk.say(words: "EVAL", increment, "2", "a", key) }
+        cache.holdFailure = .unavailable(reason: "no leader")
+        cache.complete()
+        cache.holdFailure = nil
+        cache.complete()
+        #expect(cache.held.map(\.text) == ["snapshot a b", "snapshot a c"])
+        cache.completeAll()
+        #expect(try heard(talks) == [":2/", ":3/"])
+    }
+
+    @Test("those for whom a round has no room take the next")
+    func full() throws {
+        let first = try occupy(CacheTalk())
+        var talks = try [CacheTalk(first.world)]
+        first.cache.store(CacheKey("large"), Array(repeating: 0, count: RoundLimits.bytes))
+        try talks[0].say(words: "EVAL", "redis.call('append', KEYS[2], 'x') \(increment)", "2", "a", "large")
+        talks += try [increment, increment].map { try eval($0, first.world) }
+        first.cache.completeAll()
+        #expect(try heard(talks) == [":2/", ":3/", ":4/"])
+        #expect(first.cache.calls == ["commit a", "hold a large", "commit a large", "hold a", "commit a"])
+    }
+
+    @Test("a script that cannot peek at a further key takes the next round, which holds that too")
     func undeclared() throws {
         let first = try occupy(CacheTalk())
         first.cache.peeked[CacheKey("b")] = .some(nil)
@@ -134,41 +202,35 @@ struct ConvoyRunTests {
         let talks = try scripts.map { try eval($0, first.world) }
         first.cache.completeAll()
         #expect(try heard(talks) == [":1/", ":2/"])
-        #expect(first.cache.calls == ["commit a", "turn a", "peek b", "commit a", "turn b a", "commit b a"])
+        #expect(first.cache.calls == ["commit a", "hold a", "peek b", "commit a", "hold a b", "commit a b"])
         #expect(first.cache.entries[a]?.value == [0x33])
     }
 
     @Test(
-        "a script that is long or lists keys leaves the convoy without a trace",
-        arguments: ["for i = 1, 50000 do end", "redis.call('dbsize')"]
+        "a script that is long or lists keys leaves the round without a trace",
+        arguments: ["for i = 1, 100000 do end", "redis.call('dbsize')"]
     )
     func leaves(rest: String) throws {
         let first = try occupy(CacheTalk())
         let scripts = ["local n = redis.call('incr', 'a') \(rest) return n", increment]
         let talks = try scripts.map { try eval($0, first.world) }
-        for _ in 0..<4 {
+        for _ in 0..<40 {
             first.cache.completeAll()
             first.world.loop.advanceTime(by: .milliseconds(10))
         }
         #expect(try heard(talks) == [":3/", ":2/"])
     }
 
-    @Test("a member that has to wait for Redis, or has a large value, leaves alone", arguments: [false, true])
-    func burdensome(isLarge: Bool) throws {
+    @Test("a member that turns out to wait for Redis leaves alone")
+    func burdensome() throws {
         let talk = try CacheTalk()
-        try talk.say(words: "SET", "b", String(repeating: "x", count: isLarge ? ConvoyLimits.bytes + 1 : 1))
-        if !isLarge { talk.cache.throughKeys = [CacheKey("b")] }
+        talk.cache.throughKeys = [CacheKey("b")]
         let first = try occupy(talk)
-        let leaver = try CacheTalk(first.world)
-        try leaver.say(words: "EVAL", "redis.call('append', KEYS[2], 'x') \(increment)", "2", "a", "b")
-        let talks = try [eval(increment, first.world), eval(increment, first.world)]
-        let before = first.cache.calls.count
-        for _ in 0..<4 {
-            first.cache.completeAll()
-            first.world.loop.advanceTime(by: .milliseconds(10))
-        }
-        #expect(try heard(talks + [leaver]) == [":2/", ":3/", ":4/"])
-        #expect(first.cache.calls[before...].count { $0 == "commit a" } == 1)
+        let scripts = [increment, "redis.call('set', 'b', 'x') \(increment)", increment]
+        let talks = try scripts.map { try eval($0, first.world) }
+        first.cache.completeAll()
+        #expect(try heard(talks) == [":2/", ":4/", ":3/"])
+        #expect(first.cache.calls.count { $0 == "commit a" } == 2)
     }
 
     @Test("a commit that waits for Redis keeps nobody from its other keys")
@@ -186,13 +248,13 @@ struct ConvoyRunTests {
         let talk = try eval(increment, first.world)
         let timeout = first.world.services.configuration.requestTimeout
         first.world.loop.advanceTime(by: .nanoseconds(Int64(timeout.nanoseconds)))
-        first.cache.completeAll()
         #expect(try talk.heard().hasPrefix("-UNAVAILABLE"))
+        first.cache.completeAll()
         #expect(first.cache.calls == ["commit a"])
     }
 
     @Test(
-        "reads and what needs versions wait for no convoy",
+        "reads and what needs versions wait for no round",
         arguments: [
             "EVAL_RO return(redis.call('get',KEYS[1])) 1 a", "MULTI|GET a|TTL a|EXEC", "CACHE.COMMIT INCREMENT a GET a",
             "CLIENT TRACKING ON NOLOOP|MULTI|INCR a|EXPIRE a 9|EXEC",
@@ -205,7 +267,7 @@ struct ConvoyRunTests {
         #expect(first.cache.held.count == 2)
     }
 
-    @Test("EXEC on a counter that needs no log waits for no convoy")
+    @Test("EXEC on a counter that needs no log waits for no round")
     func unlogged() throws {
         let first = try occupy(CacheTalk())
         first.cache.isOwner = true
@@ -235,8 +297,8 @@ struct ConvoyRunTests {
         let talks = try [takeJob, takeJob].map { try eval($0, first.world) }
         first.cache.completeAll()
         #expect(try heard(talks) == [":1/", ":3/"])
-        let again = isOld ? ["hold a j3", "peek j2", "commit a j3 j2"] : []
-        #expect(first.cache.calls == ["commit a", "turn a", "peek j2", "peek j3", "commit a j2 j3"] + again)
+        let again = isOld ? ["hold a j2 j3", "commit a j2 j3"] : []
+        #expect(first.cache.calls == ["commit a", "hold a", "peek j2", "peek j3", "commit a j2 j3"] + again)
     }
 
     @Test("a script that has peeked and then fails has its conditions confirmed")
@@ -257,21 +319,24 @@ struct ConvoyRunTests {
         for _ in 0..<2 { first.cache.complete() }
         first.world.loop.advanceTime(by: .seconds(2))
         first.cache.complete()
-        #expect(first.cache.held.map(\.text) == ["snapshot a", "commit a"])
+        #expect(first.cache.held.map(\.text) == ["snapshot a j2", "hold a"])
+        for _ in 0..<2 { first.cache.complete(1) }
+        #expect(try heard(talks) == ["", ":2/"])
         first.cache.completeAll()
-        #expect(try heard(talks) == [":1/", ":2/"])
+        #expect(try heard(talks) == [":1/", ""])
     }
 
-    @Test("a script queues at the undeclared key at which it has lost before")
-    func lostKey() throws {
+    @Test("a script that has written a busy key without declaring it joins that key's round instead of committing")
+    func busyUndeclaredKey() throws {
         let first = try occupy(CacheTalk())
         let talks = try [CacheTalk(first.world), CacheTalk(first.world)]
-        try talks[0].say("EVAL return(redis.call('incr','a')) 0")
-        first.cache.complete(1)
-        try talks[1].say("EVAL return(redis.call('incr','a')) 0")
+        for talk in talks {
+            try talk.say("EVAL return(redis.call('incr','a')) 0")
+            first.cache.complete(1)
+        }
         first.cache.completeAll()
         #expect(try heard(talks) == [":2/", ":3/"])
-        #expect(first.cache.calls == ["commit a", "snapshot a", "turn a", "commit a"])
+        #expect(first.cache.calls == ["commit a", "snapshot a", "snapshot a", "hold a", "commit a"])
     }
 
     @Test("what the homes can answer is joined without a read, but a removal waits for the creation's commit")
@@ -299,31 +364,36 @@ struct ConvoyRunTests {
         try watcher.say(limiter)
         cache.completeAll()
         #expect(try heard([reader, watcher]) == ["$-1/", "*2/:2/:1/"])
-        #expect(cache.calls.count { $0 == "turn a" } == 2)
+        #expect(cache.calls.count { $0 == "hold a" } == 2)
     }
 
-    @Test("nobody waits for a key that a convoy only reads")
-    func readKey() throws {
+    @Test("joined transactions keep their own messages, and pipelines join too")
+    func forwardedMessages() throws {
         let first = try occupy(CacheTalk())
-        let talks = try [CacheTalk(first.world), CacheTalk(first.world)]
-        try talks[0].say(words: "EVAL", increment, "2", "a", "config")
-        first.cache.complete()
-        try talks[1].say(words: "EVAL", increment, "2", "b", "config")
-        #expect(first.cache.held.map(\.text) == ["turn a", "snapshot b config"])
+        let listener = try CacheTalk(first.world)
+        try listener.say("SUBSCRIBE c")
+        let talks = try ["MULTI|INCR a|PUBLISH c x|EXEC", "INCR a|INCR b", "MULTI|PUBLISH c y|INCR a|EXEC"].map {
+            let talk = try CacheTalk(first.world)
+            try talk.say($0)
+            return talk
+        }
+        first.cache.completeAll()
+        #expect(try heard(talks).map { String($0.suffix(6)) } == [":2/:1/", ":3/:1/", ":1/:4/"])
+        #expect(try listener.heard() == "*3/$7/message/$1/c/$1/x/*3/$7/message/$1/c/$1/y/")
+        #expect(first.cache.calls == ["commit a", "commit a b"])
     }
 
-    @Test("a script forgets the key at which it has lost when that cannot be held")
-    func lostKeyDown() throws {
-        let first = try occupy(CacheTalk())
-        let cache = first.cache
-        let script = "EVAL return(redis.call('incr',ARGV[1])) 0 "
-        let talks = try [CacheTalk(first.world), CacheTalk(first.world)]
-        try talks[0].say(script + "a")
-        cache.complete(1)
-        cache.holdFailure = .unavailable(reason: "no leader")
-        for _ in 0..<2 { cache.complete() }
-        try first.say(limiter)
-        try talks[1].say(script + "b")
-        #expect(cache.calls.last == "snapshot b")
+    @Test("nobody waits for long behind a script that has not ended")
+    func endless() throws {
+        let talk = try CacheTalk()
+        talk.cache.isOwner = true
+        try talk.say(words: "EVAL", "while true do end", "1", "a")
+        let other = try eval(increment, talk.world)
+        for _ in 0..<2 * RoundLimits.steps / ScriptLimits.stepsPerSlice {
+            talk.world.loop.advanceTime(by: LoopTurns.rest)
+        }
+        #expect(try heard([talk, other]) == ["", ":1/"])
+        #expect(try other.say("SCRIPT KILL") == "+OK/")
+        #expect(try talk.heardLater().hasPrefix("-ERR"))
     }
 }

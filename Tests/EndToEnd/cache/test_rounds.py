@@ -93,8 +93,7 @@ def take_jobs(cluster, nodes):
 
 
 def test_scripts_that_take_the_next_job_at_three_nodes_seldom_begin_anew(cluster):
-    # A leader runs a script again after a wait for its key, and declines it if the job is in another shard.
-    assert take_jobs(cluster, cluster) <= 4 * 192
+    assert take_jobs(cluster, cluster) <= 3 * 192
 
 
 def test_scripts_take_the_next_job_at_a_node_without_the_replicas():
