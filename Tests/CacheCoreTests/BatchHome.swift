@@ -91,7 +91,7 @@ struct BatchHome {
     }
 
     mutating func synchronise() {
-        for member in Self.members { request(.synchronised(view: home.view), from: Int(member.node.rawValue)) }
+        for member in Self.members { request(.synchronised(view: home.members.view), from: Int(member.node.rawValue)) }
     }
 
     mutating func acknowledge() {

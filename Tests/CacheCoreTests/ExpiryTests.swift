@@ -13,12 +13,12 @@ struct ExpiryTests {
             for key in 0..<50 { world.set(key, .after(life + Int64(key * 7 % 50))) }
         }
         for key in 0..<10 { world.set(key, .after(100)) }
-        #expect(world.home.expiries.count == 50)
+        #expect(world.home.expiries.timers.count == 50)
         for (stamp, left): (UInt64, Int) in [(1_099, 50), (1_100, 40), (1_699, 40), (1_750, 0)] {
             world.stamp = stamp
             world.tick()
             world.settle()
-            #expect(world.state.store.count == left && world.home.expiries.count == left)
+            #expect(world.state.store.count == left && world.home.expiries.timers.count == left)
         }
     }
 
@@ -29,13 +29,13 @@ struct ExpiryTests {
         let last = CacheKeyVersion(CacheKey("k3"), CacheVersion(index: world.index))
         world.set(0, .never)
         world.write(1, .remove(condition: .always, wantsOld: false))
-        #expect(world.home.expiries.count == 2)
+        #expect(world.home.expiries.timers.count == 2)
         world.apply(.flushed([last]))
         world.apply(.released([last]))
-        #expect(world.home.expiries.count == (isWrittenBack ? 1 : 2))
+        #expect(world.home.expiries.timers.count == (isWrittenBack ? 1 : 2))
         world.step { $0.removeAll(by: [.clearing(.zero)], $1, into: &$2) }
         world.settle()
-        #expect(world.home.expiries.count == 0)
+        #expect(world.home.expiries.timers.count == 0)
     }
 
     @Test("keys that end at once share entries, and only one entry's worth waits in the log")
@@ -75,9 +75,9 @@ struct ExpiryTests {
         for key in 0..<count { world.set(key, .after(10)) }
         world.lead()
         #expect(world.home.discarded.map { ($0 as? ExpiryTimers)?.count } == [count])
-        #expect(world.home.expiries.count < count && world.home.isBehind(now: world.context.now))
+        #expect(world.home.expiries.timers.count < count && world.home.isBehind(now: world.context.now))
         world.tick()
-        #expect(world.home.expiries.count == count && !world.home.isBehind(now: world.context.now))
+        #expect(world.home.expiries.timers.count == count && !world.home.isBehind(now: world.context.now))
     }
 
     @Test("FLUSHALL hands on the old store and history to be freed")
@@ -95,7 +95,7 @@ struct ExpiryTests {
     func horizon() {
         var world = LoneHome()
         for (key, life) in [(0, 100_000), (1, 10), (1, 200_000), (2, 900_000)] { world.set(key, .after(Int64(life))) }
-        #expect(world.home.expiries.count == 1)
+        #expect(world.home.expiries.timers.count == 1)
         world.step { $0.removeAll(by: [.clearing(DatabaseSet(rawValue: 2))], $1, into: &$2) }
         world.settle()
         world.step { $0.receive(LoneHome.member, .synchronised(view: CacheView()), $1, into: &$2) }
@@ -105,7 +105,7 @@ struct ExpiryTests {
             world.stamp = UInt64(stamp)
             world.tick()
             world.settle()
-            #expect([world.home.expiries.count, world.state.store.count] == [timers, keys], "at \(stamp)")
+            #expect([world.home.expiries.timers.count, world.state.store.count] == [timers, keys], "at \(stamp)")
         }
     }
 }

@@ -286,7 +286,7 @@ struct SlotMoveTests {
         var layout = KeyLayout(slots: 2)
         layout.learn(SlotPlace(slot: 0).moving(to: ShardID(1)).reaching(SlotPlace.end))
         var lone = LoneHome()
-        lone.home.follow(map: layout, as: ShardID(1))
+        lone.home.mover.follow(map: layout, as: ShardID(1))
         lone.step { [state = lone.state] in $0.moveSlot(of: state, $1, into: &$2) }
         lone.settle()
         #expect(lone.state.slots?.layout == layout)
@@ -300,7 +300,7 @@ struct SlotMoveTests {
         var layout = KeyLayout(slots: 2)
         layout.learn(slot == 0 ? leaving : leaving.reaching(SlotPlace.end))
         var lone = LoneHome()
-        lone.home.follow(map: layout, as: own)
+        lone.home.mover.follow(map: layout, as: own)
         for _ in 0..<2 where lone.state.slots?.leaving == nil {
             lone.step { [state = lone.state] in $0.moveSlot(of: state, $1, into: &$2) }
             lone.settle()
@@ -321,12 +321,12 @@ struct SlotMoveTests {
         layout.learn(piece.place)
         var lone = LoneHome()
         lone.state = target.state
-        lone.home.follow(map: layout, as: own)
+        lone.home.mover.follow(map: layout, as: own)
         for _ in 0..<8 {
             lone.step { [state = lone.state] in $0.moveSlot(of: state, $1, into: &$2) }
             lone.settle()
             lone.step { [slots = lone.state.slots] in $0.follow(slots, $1, into: &$2) }
-            let view = lone.home.view
+            let view = lone.home.members.view
             lone.step { $0.confirmed($0.ticket, $1, into: &$2) }
             lone.step {
                 $0.receive(

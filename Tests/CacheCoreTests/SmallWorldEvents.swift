@@ -143,7 +143,7 @@ extension SmallWorld {
             if isAtRest { break }
         }
         guard isAtRest else { return "no end: \(unfinished)" }
-        if homes[leader].box.home.evictor.pendingBytes != 0 { return "an eviction has not ended" }
+        if homes[leader].box.home.room.evictor.pendingBytes != 0 { return "an eviction has not ended" }
         if owesReport == homes[leader].box.home.epoch, homes[leader].box.home.wantsChanges {
             return "a change is not reported"
         }

@@ -123,26 +123,26 @@ extension CacheHome {
         hash.add(phase == .idle ? 0 : phase == .active ? 1 : 2 as UInt64)
         hash.add(epoch)
         hash.add(isLeading)
-        hash.add(view.version)
-        hash.add(own)
-        hash.add(leaseEnd.nanoseconds)
+        hash.add(members.view.version)
+        hash.add(members.own)
+        hash.add(members.leaseEnd.nanoseconds)
         hash.add(nextGid)
-        hash.add(lastPlaced)
-        hash.add(lastApplied)
-        hash.add(restoring)
-        hash.add(expiries.count)
-        hash.add(horizon)
-        hash.add(evictor.pendingBytes << 16 | gatheredEvictions.count << 8 | agreement.otherPolicies.count)
+        hash.add(proposals.lastPlaced)
+        hash.add(proposals.lastApplied)
+        hash.add(members.restoring)
+        hash.add(expiries.timers.count)
+        hash.add(expiries.horizon)
+        hash.add(room.evictor.pendingBytes << 16 | proposals.evictions.count << 8 | room.agreement.otherPolicies.count)
         for feed in feeds.feeds { hash.add(feed.sequence) }
         hash.add(feeds.withheld.count)
-        hash.add(expiries.earliest?.nanoseconds ?? 0)
+        hash.add(expiries.timers.earliest?.nanoseconds ?? 0)
         hash.add(history.lastWriter(SmallWorld.key.hash)?.rawValue ?? 0)
         hash.add(history.isShared(SmallWorld.key.hash))
         hash.add(verdicts.worldHash())
-        for member in newcomers { hash.add(member) }
-        hash.add(newcomers.count)
-        for (member, _) in unsynchronised { hash.add(member) }
-        hash.add(unsynchronised.count)
+        for member in members.newcomers { hash.add(member) }
+        hash.add(members.newcomers.count)
+        for (member, _) in members.unsynchronised { hash.add(member) }
+        hash.add(members.unsynchronised.count)
         for (from, request) in stalled {
             hash.add(from)
             var writer = ByteWriter()
@@ -150,8 +150,8 @@ extension CacheHome {
             hash.add(writer.bytes)
         }
         hash.add(stalled.count)
-        for set in gatheredSets { hash.add(set.id.origin << 32 | set.id.number << 16 | set.floor) }
-        hash.add(gatheredSets.count << 16 | gathered.count << 8 | gatheredRemovals.count)
+        for set in proposals.sets { hash.add(set.id.origin << 32 | set.id.number << 16 | set.floor) }
+        hash.add(proposals.sets.count << 16 | proposals.ownersData.count << 8 | proposals.removals.count)
         if let line = directory[SmallWorld.key] { hash.add(line) }
         return hash
     }

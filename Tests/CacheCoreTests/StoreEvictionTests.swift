@@ -41,8 +41,8 @@ extension LoneHome {
         let (key, value) = (CacheKey("n"), [UInt8](repeating: 1, count: cost - 1 - CacheEntry.overhead))
         let set = CacheOperation.set(value: value, expiry: .never, condition: .always, wantsOld: false)
         var home = home
-        let (admission, demand) = home.judge(WritePayload(set), key, state.store.absent, context)
-        let inTransaction = home.demand(of: [TransactionStep(key, [set])], context)
+        let (admission, demand) = home.room.judge(WritePayload(set), key, state.store.absent, context)
+        let inTransaction = home.room.demand(of: [TransactionStep(key, [set])], context)
         #expect(inTransaction == demand)
         return admission != .refused(.outOfMemory)
     }
@@ -184,7 +184,7 @@ struct StoreEvictionTests {
         world.step { $0.receive(LoneHome.member, .read(CacheKey("k100"), number: 1), $1, into: &$2) }
         #expect(
             world.home.statistics.reads == 1
-                && world.home.evictor.uses.age(of: KeyTag(CacheKey("k100").hash), at: 1) == nil
+                && world.home.room.evictor.uses.age(of: KeyTag(CacheKey("k100").hash), at: 1) == nil
         )
     }
 
@@ -198,7 +198,9 @@ struct StoreEvictionTests {
             world.tick()
         }
         world.settle()
-        #expect(world.gone(100..<110) == [100] && world.home.directory.isEmpty && world.home.evictor.pendingBytes == 0)
+        #expect(
+            world.gone(100..<110) == [100] && world.home.directory.isEmpty && world.home.room.evictor.pendingBytes == 0
+        )
         world.apply(.evict([CacheKeyVersion(CacheKey("k101"), CacheVersion(index: 1))]))
         #expect(world.gone(100..<110) == [100], "only the version that was chosen goes")
     }

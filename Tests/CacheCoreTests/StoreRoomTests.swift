@@ -97,9 +97,9 @@ struct StoreRoomTests {
             )
             world.step { $0.receive(LoneHome.member, .write(CacheKey("k\(number)"), write), $1, into: &$2) }
         }
-        #expect(world.unapplied.count == 3 && world.home.roomWaiters.count == 6)
+        #expect(world.unapplied.count == 3 && world.home.room.waiters.count == 6)
         world.settle()
-        #expect(world.state.store.count == 3 && world.home.roomWaiters.isEmpty && world.home.admitted.total == 0)
+        #expect(world.state.store.count == 3 && world.home.room.waiters.isEmpty && world.home.room.admitted.total == 0)
         #expect(world.home.statistics.evictions == (policies.isEmpty ? 0 : 6))
     }
 
@@ -109,7 +109,7 @@ struct StoreRoomTests {
         world.maxBytes = 10_000
         world.room.isSpreading = true
         for key in 100..<112 { world.set(key, .never, bytes: 996 - CacheEntry.overhead) }
-        func admission(_ bytes: Int) -> Admission { world.home.judge(StoreDemand(bytes: bytes), world.context) }
+        func admission(_ bytes: Int) -> Admission { world.home.room.judge(StoreDemand(bytes: bytes), world.context) }
         #expect(world.state.store.count == 12)
         #expect([500, 501, 10_001].map(admission) == [.taken, .waits, .refused(.outOfMemory)])
         world.room.isSpreading = false
@@ -153,8 +153,8 @@ struct StoreRoomTests {
             var step = TransactionStep(CacheKey("k100"), [.append(Array(repeating: 0, count: bytes))])
             step.mayOverdraw = mayOverdraw
             let context = world.context
-            let demand = world.home.demand(of: [step], context)
-            return world.home.judge(demand, context) == .taken
+            let demand = world.home.room.demand(of: [step], context)
+            return world.home.room.judge(demand, context) == .taken
         }
         #expect(admits(limit / 4) && !admits(limit / 4 + 1) && !admits(1, mayOverdraw: false))
         world.write(100, .append(Array(repeating: 0, count: limit / 4)))
@@ -173,8 +173,8 @@ struct StoreRoomTests {
             )
             step.credit = freed
             let context = world.context
-            let demand = world.home.demand(of: [step], context)
-            return world.home.judge(demand, context)
+            let demand = world.home.room.demand(of: [step], context)
+            return world.home.room.judge(demand, context)
         }
         #expect(verdicts == [.taken, .refused(.outOfMemory)])
     }
@@ -189,7 +189,7 @@ struct StoreRoomTests {
         }
         func admits(_ key: CacheKey, _ operation: CacheOperation) -> Bool {
             let current = world.home.current(key, world.context)
-            return world.home.judge(WritePayload(operation), key, current, world.context).admission == .taken
+            return world.home.room.judge(WritePayload(operation), key, current, world.context).admission == .taken
         }
         world.write(1, put(1, text))
         world.write(2, .collection(.init(.list, .push([[], text], atHead: false, creates: true))))
@@ -216,7 +216,7 @@ struct StoreRoomTests {
         world.tick()
         world.settle()
         #expect(world.state.holds(CacheKey("k100")))
-        #expect(world.home.judge(StoreDemand(bytes: 500), world.context) == .refused(.outOfMemory))
+        #expect(world.home.room.judge(StoreDemand(bytes: 500), world.context) == .refused(.outOfMemory))
         world.apply(.commit(.finish(id, isCommitted: true)))
         #expect(world.state.store.count == 1 && world.home.statistics.evictions == 1)
     }

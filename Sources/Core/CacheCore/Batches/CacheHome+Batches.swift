@@ -12,7 +12,7 @@ extension CacheHome {
     mutating func accept(_ batch: CacheBatch, from sender: CacheMember, _ effects: inout HomeEffects) {
         guard !uncommitted.hasRun(batch.id, for: sender), !batches.has(batch.id, for: sender) else { return }
         switch verdicts.lookup(batch.id, floor: batch.floor, from: sender) {
-        case .new where !batch.isInquiry && batches.count < configuration.maxGroups * weight:
+        case .new where !batch.isInquiry && batches.count < configuration.maxGroups * mover.weight:
             batches.append(batch, from: sender)
         case .new: decline(batch, of: sender, &effects)
         case .given(.ran(let answer)): effects.send.append((sender, .ran(number: batch.id.number, answer)))
@@ -27,7 +27,7 @@ extension CacheHome {
         answer: [UInt8],
         into effects: inout HomeEffects
     ) {
-        guard phase != .idle, view.contains(sender) else { return }
+        guard phase != .idle, members.view.contains(sender) else { return }
         guard phase == .active else { return stall(sender, .batch(batch), &effects) }
         guard !uncommitted.hasRun(batch.id, for: sender) else { return }
         effects.send.append((sender, .ran(number: batch.id.number, answer)))
@@ -52,7 +52,8 @@ extension CacheHome {
     package mutating func nextBatch(_ context: HomeContext, into effects: inout HomeEffects) -> CacheBatch? {
         while let member = batches.first {
             let (batch, sender) = (member.batch, member.sender)
-            let isWanted = view.contains(sender) && verdicts.lookup(batch.id, floor: batch.floor, from: sender) == .new
+            let isWanted =
+                members.view.contains(sender) && verdicts.lookup(batch.id, floor: batch.floor, from: sender) == .new
             if isWanted, takesWriteSets(context) { return batch }
             _ = batches.removeFirst()
             if isWanted { decline(batch, of: sender, &effects) }
@@ -82,7 +83,7 @@ extension CacheHome {
     /// Notes the obstacle if the running batch cannot have the key.
     private mutating func mayUse(_ key: CacheKey, in shard: ShardID) -> Bool {
         let isOwn =
-            slots.map { $0.serves(key.hash) && !$0.isLeaving(key.hash) }
+            mover.slots.map { $0.serves(key.hash) && !$0.isLeaving(key.hash) }
             ?? (KeyLayout.slot(of: key.hash, count: configuration.shardCount) == Int(shard.rawValue))
         guard isOwn else {
             batches.obstacle = .elsewhere
@@ -158,9 +159,9 @@ extension CacheHome {
             }
         }
         guard keys.count <= EntrySize.largest.keys, bytes <= EntrySize.largest.bytes,
-            judge(StoreDemand(bytes: max(0, growth)), context) == .taken
+            room.judge(StoreDemand(bytes: max(0, growth)), context) == .taken
         else { return false }
-        admitted.add(growth)
+        room.admit(growth)
         let (batch, version) = (member.batch, nextVersion(context))
         let request = begin(
             WriteSet(id: batch.id, floor: batch.floor, version: version, writes: writes, response: .ran(answer)),
@@ -175,7 +176,7 @@ extension CacheHome {
             barrier.noteListing()
         }
         for used in keys {
-            if used.isUse, !used.change.effect.isChange { noteUse(KeyTag(used.key.hash), context) }
+            if used.isUse, !used.change.effect.isChange { room.noteUse(KeyTag(used.key.hash), context) }
             if let place = directory.find(used.key), !directory[place].holders.isEmpty {
                 withLine(place) { $0.dismissHolders(of: &$2, after: used.change, by: request, context, &effects) }
             }

@@ -54,8 +54,8 @@ extension CacheHome {
     /// Notes the obstacle if the running batch cannot list.
     private mutating func mayList(_ context: HomeContext) -> Bool {
         guard !batches.hasListed else { return true }
-        let hasAllKeys = slots.map { $0.layout.onlyShard == $0.own } ?? (configuration.shardCount == 1)
-        guard hasAllKeys, !isMovingSlot, let id = batches.first?.batch.id else {
+        let hasAllKeys = mover.slots.map { $0.layout.onlyShard == $0.own } ?? (configuration.shardCount == 1)
+        guard hasAllKeys, !mover.isMoving, let id = batches.first?.batch.id else {
             batches.obstacle = .elsewhere
             return false
         }
@@ -67,9 +67,8 @@ extension CacheHome {
     /// Whether all changes apart from write sets are applied, and known to every node with a copy.
     private func isSettled(_ context: HomeContext) -> Bool {
         guard !PlantedBatchBug.listingUnsettled.isPlanted else { return true }
-        return gatheredSets.isEmpty && barrier.overdueCount == 0 && transactions.proposed.isEmpty
+        return proposals.hasOnlyWriteSets && barrier.overdueCount == 0 && transactions.proposed.isEmpty
             && context.transactions.preparedCount == 0
-            && proposed.allSatisfy { if case .effects = $0.value.command { true } else { false } }
             && !open.contains { isApplied(directory[$0.value]?.lineOperation) }
     }
 

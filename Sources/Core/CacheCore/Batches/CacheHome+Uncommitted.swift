@@ -1,13 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePrimitives
 
-/// The copies of one key that a request waits to see dropped or shared.
-struct PendingInvalidation: Sendable {
-    let key: CacheKey
-    let request: UInt64
-    var notices: Notices
-}
-
 /// Takes the requests that have run at the home through the log and to their release (`UncommittedKeys`).
 ///
 /// While a key is uncommitted, batches, reads and plain writes go on with its newest value. All other work waits in the
@@ -15,19 +8,15 @@ struct PendingInvalidation: Sendable {
 extension CacheHome {
     mutating func takesWriteSets(_ context: HomeContext) -> Bool {
         context.takesWriteSets && !groupCommit.isRefused
-            && uncommitted.requestCount < configuration.maxGroups * weight
+            && uncommitted.requestCount < configuration.maxGroups * mover.weight
     }
 
     mutating func newest(_ key: CacheKey, _ context: HomeContext) -> CacheCurrent {
         uncommitted.value(of: key) ?? context.store.current(key) ?? context.store.absent
     }
 
-    /// Returns the version of the next write set. The entry that takes it cannot come earlier than its index says.
     package mutating func nextVersion(_ context: HomeContext) -> CacheVersion {
-        max(
-            CacheVersion(index: context.nextIndex),
-            CacheVersion(index: lastVersion.index, minor: lastVersion.minor + 1)
-        )
+        groupCommit.nextVersion(from: context.nextIndex)
     }
 
     /// Returns the request's number. The caller notes its keys, and then ends one wait of it.
@@ -44,7 +33,6 @@ extension CacheHome {
         if set.writes.isEmpty, !verdicts.isFull {
             verdicts.note(set.id, verdict())
         } else {
-            lastVersion = max(lastVersion, set.version)
             uncommitted.beginWait(of: request)
             groupCommit.append(set, of: request, bytes: bytes)
         }
@@ -61,7 +49,7 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) -> Bool {
-        guard view.contains(work.from) else {
+        guard members.view.contains(work.from) else {
             conclude(work)
             return true
         }
@@ -95,9 +83,9 @@ extension CacheHome {
         // Its sender may have given it up while it waited.
         guard case .new = verdicts.lookup(write.id, floor: write.floor, from: sender) else { return true }
         let before = newest(key, context)
-        let (admission, demand) = judge(write.payload, key, before, context)
+        let (admission, demand) = room.judge(write.payload, key, before, context)
         guard admission == .taken else { return false }
-        admitted.add(demand.growth)
+        room.admit(demand.growth)
         var run = OperationRun(before, nextVersion(context), context.stamp, wantsCauses: true)
         let (earlier, last) = run.carryOut(write.payload)
         let change = KeyChange(key: key, effect: run.effect, causes: run.causes)
@@ -157,8 +145,7 @@ extension CacheHome {
         guard !PlantedBatchBug.invalidationsUnawaited.isPlanted else { return }
         let resendAt = context.now + configuration.resendInterval
         let notices = Notices(targets: targets, notice: notice, since: context.now, resendAt: resendAt)
-        invalidations[gid] = PendingInvalidation(key: key, request: request, notices: notices)
-        uncommitted.beginWait(of: request)
+        uncommitted.awaitInvalidation(gid, of: key, notices, by: request)
     }
 
     /// Returns false if no request waits for an acknowledgement of this number.
@@ -169,31 +156,13 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) -> Bool {
-        guard var pending = invalidations[gid], let place = pending.notices.targets.firstIndex(of: member) else {
-            return false
-        }
+        guard let key = uncommitted.acknowledge(invalidation: gid, from: member) else { return false }
         statistics.acknowledged += 1
-        pending.notices.targets.remove(at: place)
-        if !isKept, let line = directory.find(pending.key), directory[line].gid(of: member) == gid {
+        if !isKept, let line = directory.find(key), directory[line].gid(of: member) == gid {
             withLine(line) { $2.drop(member) }
         }
-        update(pending, gid)
         release(context, &effects)
         return true
-    }
-
-    mutating func repeatInvalidations(_ context: HomeContext, _ effects: inout HomeEffects) {
-        for (gid, known) in invalidations {
-            var pending = known
-            remind(&pending.notices, context, &effects)
-            update(pending, gid)
-        }
-        release(context, &effects)
-    }
-
-    private mutating func update(_ pending: PendingInvalidation, _ gid: UInt64) {
-        invalidations[gid] = pending.notices.targets.isEmpty ? nil : pending
-        if pending.notices.targets.isEmpty { uncommitted.endWait(of: pending.request) }
     }
 
     // MARK: The log

@@ -17,10 +17,24 @@ struct GroupCommit: Sendable {
     private var logged: ArraySlice<UInt64> = []
     /// Whether the log has refused the first that wait.
     private(set) var isRefused = false
+    /// That of the term's latest write set.
+    private var lastVersion = CacheVersion.zero
 
     var hasWaiting: Bool { !waiting.isEmpty }
 
+    /// Returns the version of the next write set. The entry that takes it cannot come earlier than its index says.
+    func nextVersion(from index: UInt64) -> CacheVersion {
+        max(CacheVersion(index: index), CacheVersion(index: lastVersion.index, minor: lastVersion.minor + 1))
+    }
+
+    mutating func endEpoch() {
+        waiting = []
+        logged = []
+        isRefused = false
+    }
+
     mutating func append(_ set: consuming WriteSet, of request: UInt64, bytes: Int) {
+        lastVersion = max(lastVersion, set.version)
         waiting.append(Waiting(set: set, request: request, bytes: bytes))
     }
 

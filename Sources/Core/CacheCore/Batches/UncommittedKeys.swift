@@ -44,9 +44,17 @@ struct UncommittedKeys: Sendable {
         }
     }
 
+    /// The copies of one key that a request waits to see dropped or shared.
+    private struct PendingInvalidation: Sendable {
+        let key: CacheKey
+        let request: UInt64
+        var notices: Notices
+    }
+
     private var uses = KeyTable<Use>()
     private var requests = OrderedMap<UInt64, Request>()
     private var numbers = LookupTable<RequestID, UInt64>()
+    private var invalidations = OrderedMap<UInt64, PendingInvalidation>()
     private var lastNumber: UInt64 = 0
     private var released: ArraySlice<UInt64> = []
     /// The latest request that has listed keys, until it is released.
@@ -147,5 +155,40 @@ struct UncommittedKeys: Sendable {
         }
         for dependent in request.dependents { endWait(of: dependent) }
         return request
+    }
+
+    // MARK: Invalidations
+
+    mutating func awaitInvalidation(_ gid: UInt64, of key: CacheKey, _ notices: Notices, by request: UInt64) {
+        invalidations[gid] = PendingInvalidation(key: key, request: request, notices: notices)
+        beginWait(of: request)
+    }
+
+    /// Returns the key, or nil if no request waits for this acknowledgement.
+    mutating func acknowledge(invalidation gid: UInt64, from member: CacheMember) -> CacheKey? {
+        guard !invalidations.isEmpty, var pending = invalidations[gid],
+            let place = pending.notices.targets.firstIndex(of: member)
+        else { return nil }
+        pending.notices.targets.remove(at: place)
+        update(pending, gid)
+        return pending.key
+    }
+
+    mutating func repeatInvalidations(
+        to members: EpochMembers,
+        _ now: Instant,
+        _ statistics: inout HomeStatistics,
+        _ effects: inout HomeEffects
+    ) {
+        for (gid, known) in invalidations {
+            var pending = known
+            members.remind(&pending.notices, now, &statistics, &effects)
+            update(pending, gid)
+        }
+    }
+
+    private mutating func update(_ pending: PendingInvalidation, _ gid: UInt64) {
+        invalidations[gid] = pending.notices.targets.isEmpty ? nil : pending
+        if pending.notices.targets.isEmpty { endWait(of: pending.request) }
     }
 }

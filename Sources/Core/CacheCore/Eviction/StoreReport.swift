@@ -44,8 +44,8 @@ extension CacheHome {
             bytes: state.store.countedBytes,
             keptBytes: state.store.keptBytes,
             preparedBytes: max(0, state.transactions.growth),
-            leavingBytes: evictor.pendingBytes,
-            offer: phase == .active ? evictor.offer : nil
+            leavingBytes: room.evictor.pendingBytes,
+            offer: phase == .active ? room.evictor.offer : nil
         )
     }
 }

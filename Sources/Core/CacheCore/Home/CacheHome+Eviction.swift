@@ -5,36 +5,9 @@ package import SynclinePrimitives
 /// as an expiry is.
 extension CacheHome {
     /// A node whose policies or limit differ from this one's.
-    package var dissenter: NodeID? { agreement.dissenter }
+    package var dissenter: NodeID? { room.agreement.dissenter }
     /// The limit of a node's store, or nil if all nodes have this one's.
-    package var agreedLimit: Int? {
-        agreement.limit.map { min($0, StoreRoom.maxBytes) * configuration.shardCount }
-    }
-
-    func limit(_ context: HomeContext) -> Int {
-        let limit = min(agreedLimit ?? context.maxBytes, StoreRoom.maxBytes)
-        return leavesOut(.shareForEachShard) ? limit / configuration.shardCount : limit
-    }
-
-    /// Returns what the shard's fullest node holds, and the part of it that eviction will not make room for.
-    mutating func load(_ context: HomeContext, limit: Int) -> (bytes: Int, keptBytes: Int) {
-        let bytes = context.store.countedBytes - evictor.pendingBytes + context.room.bytes
-        // Nobody counts the keys that all policies give up, so they are trusted for as long as eviction keeps up.
-        guard mayEvict(context), agreement.otherPolicies.isEmpty && !isUnheard(context) || bytes - limit <= limit / 4
-        else { return (bytes, bytes) }
-        return (bytes, context.store.keptBytes + context.room.keptBytes)
-    }
-
-    private func mayEvict(_ context: HomeContext) -> Bool {
-        context.evicts && (agreement.otherPolicies.allSatisfy(\.evicts) || leavesOut(.evictDespiteDissent))
-    }
-
-    /// The first node that gets a lease may be the one with the wrong settings.
-    private func isUnheard(_ context: HomeContext) -> Bool { context.hasPeers && agreement.count < 2 }
-
-    mutating func noteUse(_ tag: KeyTag, _ context: HomeContext) {
-        if context.evicts { evictor.uses.note(tag, at: context.stamp, keys: context.store.count) }
-    }
+    package var agreedLimit: Int? { room.agreedLimit }
 
     /// Due on each tick, and as long as `context.room` has an order or writes wait for room.
     package mutating func watchRoom(_ context: HomeContext, into effects: inout HomeEffects) {
@@ -43,77 +16,32 @@ extension CacheHome {
         advanceGroups(context, &effects)
         guard context.evicts else { return }
         evictIfDue(context, &effects)
-        let isStale = context.room.order != nil || evictor.offer == nil
-        let lifetime = isStale ? Self.searchPause : StoreCensus.reportInterval
-        guard isEvicting(context), context.now >= evictor.offeredAt + lifetime else { return }
-        evictor.offeredAt = context.now
-        evictor.renewOffer(from: context.store, at: context.index, sparing: sparedPolicies, isFree: freeKeys)
+        if phase == .active, room.isOfferDue(context) { room.renewOffer(context, isFree: freeKeys) }
     }
-
-    private static var searchPause: Interval { .milliseconds(50) }
-
-    private func isEvicting(_ context: HomeContext) -> Bool {
-        mayEvict(context) && phase == .active && !isUnheard(context) && !context.room.isSpreading
-    }
-
-    private var sparedPolicies: [StorePolicies] { leavesOut(.evictDespiteDissent) ? [] : agreement.otherPolicies }
 
     private var freeKeys: (CacheKey) -> Bool {
-        {
-            [
-                directory, uncommitted, slots, end = slots?.closedEnd ?? mover.draining?.end,
-                takesBusy = leavesOut(.evictBusyLines)
-            ]
-            key in
-            guard slots?.isLeaving(key.hash, before: end ?? 0) != true, !uncommitted.contains(key) else { return false }
+        { [directory, uncommitted, mover, takesBusy = leavesOut(.evictBusyLines)] key in
+            guard !mover.isInNextRange(key), !uncommitted.contains(key) else { return false }
             return takesBusy || directory.find(key).map { directory[$0].isAtRest } ?? true
         }
     }
 
-    /// A shard that has all the keys that its fullest node may evict needs no order.
-    private func need(_ context: HomeContext, limit: Int) -> (bytes: Int, minimumAge: UInt64) {
-        let own = context.store.countedBytes - evictor.pendingBytes
-        let evictable = own - context.store.keptBytes
-        guard context.room.bytes > context.room.keptBytes else {
-            return (
-                StoreEvictor.excess(evictable: evictable, kept: own - evictable + context.room.bytes, limit: limit), 0
-            )
-        }
-        return context.room.order.map { (min(evictable, own - min(own, $0.floor)), $0.minimumAge) } ?? (0, 0)
-    }
-
     /// Due after each entry.
     mutating func evictIfDue(_ context: HomeContext, _ effects: inout HomeEffects) {
-        evictor.timeline.note(index: context.index, stamp: context.stamp)
-        let limit = limit(context)
-        guard isEvicting(context), context.now >= evictor.restsUntil, !evictor.isSaturated, let own,
-            case let need = need(context, limit: limit), need.bytes > 0
-        else { return }
+        room.noteTime(context)
+        guard phase == .active, let own = members.own, let need = room.dueEviction(context) else { return }
         let takesBusy = leavesOut(.evictBusyLines)
-        let victims = evictor.choose(
-            from: context.store,
-            need: need.bytes,
-            // A value that nearly fills the store stays while it fits.
-            largest: load(context, limit: limit).bytes > limit ? .max : limit / 2,
-            minimumAge: need.minimumAge,
-            at: context.index,
-            sparing: sparedPolicies,
-            isFree: freeKeys
-        )
-        // The policies may have no key in common, and the search must not follow each entry then.
-        if victims.isEmpty, !sparedPolicies.isEmpty { evictor.restsUntil = context.now + Self.searchPause }
-        if !victims.isEmpty { evictor.offeredAt = .zero }
-        for (key, version, bytes) in victims {
-            evictor.begin(key, bytes: bytes)
+        for (key, version, bytes) in room.chooseVictims(for: need, context, isFree: freeKeys) {
+            room.beginEviction(of: key, bytes: bytes)
             let work = HomeWork(from: own, kind: .evict(version))
             // Most victims have no holder, and their line only keeps others waiting until the entry is applied.
             if let place = directory.insertVacant(key) {
                 var lineOperation = newLineOperation(work, context.now)
                 lineOperation.log = .proposed
                 directory[place].lineOperation = lineOperation
-                gatheredEvictions.append(CacheKeyVersion(key, version))
+                proposals.gather(eviction: CacheKeyVersion(key, version))
             } else if takesBusy, directory[key]?.isAtRest == false {
-                gatheredEvictions.append(CacheKeyVersion(key, version))
+                proposals.gather(eviction: CacheKeyVersion(key, version))
             } else {
                 accept(work, key, context, &effects)
             }
@@ -139,7 +67,7 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) {
-        guard current.value != nil, current.version == version else { return evictor.end(key) }
+        guard current.value != nil, current.version == version else { return room.endEviction(of: key) }
         guard line.isSilent, !leavesOut(.evictUnlogged) else {
             if leavesOut(.evictUnannounced) { line.holders = [] }
             return change(.evict([CacheKeyVersion(key, version)]), work, key, &line, current, context, &effects)

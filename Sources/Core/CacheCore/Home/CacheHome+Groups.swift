@@ -6,7 +6,7 @@ import SynclinePrimitives
 extension CacheHome {
     /// Asks for the group's next key.
     mutating func gather(_ group: HomeGroup, _ context: HomeContext, _ effects: inout HomeEffects) {
-        guard let own else { return }
+        guard let own = members.own else { return }
         let (id, key) = (group.call.id, group.keys[group.taken].key)
         let work = HomeWork(from: own, kind: .group(id))
         transactions.groups.modify(id) { $0.stage = .queued }
@@ -54,7 +54,8 @@ extension CacheHome {
     ) {
         for later in group.keys.dropFirst(group.taken + 1).prefix(HomeGroup.recalledKeys) {
             guard let place = directory.find(later.key), needsRecall(later, at: place), !directory[place].isSilent,
-                serves(later.key), !uncommitted.contains(later.key), let current = context.store.current(later.key)
+                mover.serves(later.key), !uncommitted.contains(later.key),
+                let current = context.store.current(later.key)
             else { continue }
             withLine(place) { home, key, line in
                 home.forgetRemoved(&line)
@@ -186,7 +187,7 @@ extension CacheHome {
     }
 
     private mutating func keep(_ keys: [CacheKey], for id: TransactionID, _ now: Instant) {
-        guard let own else { return }
+        guard let own = members.own else { return }
         if transactions.prepared.modify(id, { $0.keys += keys }) == nil {
             transactions.prepared[id] = HomeTransactions.Prepared(keys: keys[...])
         }

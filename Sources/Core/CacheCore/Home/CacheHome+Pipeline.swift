@@ -13,17 +13,17 @@ extension CacheHome {
         _ effects: inout HomeEffects
     ) -> Bool {
         guard case .write(let write) = work.kind, line.holders.isEmpty || leavesOut(.pipelineWhileHeld),
-            line.pipelined.count < configuration.maxQueue, view.contains(work.from),
+            line.pipelined.count < configuration.maxQueue, members.view.contains(work.from),
             let demand = demandAsItIs(write, key, context)
         else { return false }
         // A write that its sender has given up may still wait for the turn's entry, and must not be overtaken.
         if line.pipelined.contains(where: { $0.id.origin == write.id.origin && $0.id.number < write.id.number }) {
             return false
         }
-        admitted.add(demand.growth)
+        room.admit(demand.growth)
         // All keys of an entry get its version, so only a key's first pipelined write may join the turn's entry.
         if line.pipelined.isEmpty || leavesOut(.keyTwiceInEntry), let set = PlainSet(key, write) {
-            gatheredSets.append(set)
+            proposals.gather(set)
         } else {
             propose(.write(key, write.payload), work, key, &effects)
         }
@@ -34,12 +34,12 @@ extension CacheHome {
     /// Returns false, and does nothing, unless the SET is new and its key is not in the directory.
     mutating func pipeline(_ set: PlainSet, _ from: CacheMember, _ context: HomeContext) -> Bool {
         let demand = StoreDemand(bytes: set.bytes + CacheEntry.overhead)
-        guard takesRequests, !barrier.isClosed, serves(set.key), !uncommitted.contains(set.key),
-            judge(demand, context) == .taken, case .new = verdicts.lookup(set.id, floor: set.floor, from: from),
+        guard takesRequests, !barrier.isClosed, mover.serves(set.key), !uncommitted.contains(set.key),
+            room.judge(demand, context) == .taken, case .new = verdicts.lookup(set.id, floor: set.floor, from: from),
             let place = directory.insertVacant(set.key)
         else { return false }
-        admitted.add(demand.growth)
-        gatheredSets.append(set)
+        room.admit(demand.growth)
+        proposals.gather(set)
         directory[place].pipelined.append(HomeWriter(set, from: from))
         return true
     }
@@ -85,7 +85,7 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) {
-        guard case .written(let answer, let version, let earlier) = response, view.contains(writer.from) else {
+        guard case .written(let answer, let version, let earlier) = response, members.view.contains(writer.from) else {
             return resume(place, context, &effects)
         }
         guard becomesOwner(writer, place) else {
@@ -121,7 +121,7 @@ extension CacheHome {
             let isSkipped = skipped.first == position
             if isSkipped { skipped.removeFirst() }
             guard let (place, writer) = takePipelined(set.id, set.key) else { continue }
-            guard !isSkipped, writer.isShort, view.contains(writer.from), !becomesOwner(writer, place) else {
+            guard !isSkipped, writer.isShort, members.view.contains(writer.from), !becomesOwner(writer, place) else {
                 // Whoever still waits for one that was skipped asks again, and is answered from the request table.
                 finish(writer, place, isSkipped ? .done : .written(.done, version), isFirst: true, context, &effects)
                 continue
@@ -150,7 +150,7 @@ extension CacheHome {
             guard !context.store.isWrittenBack || context.base(key, stored) == nil else { return nil }
             current = stored
         }
-        let (admission, demand) = judge(payload, key, current, context)
+        let (admission, demand) = room.judge(payload, key, current, context)
         guard admission == .taken else { return nil }
         return payload.needsCurrent && write.answersWithoutChange(current, context.stamp) != nil ? nil : demand
     }

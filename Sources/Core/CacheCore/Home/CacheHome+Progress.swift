@@ -37,9 +37,7 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) {
-        if !invalidations.isEmpty, acknowledge(invalidation: gid, from: from, isKept: isKept, context, &effects) {
-            return
-        }
+        if acknowledge(invalidation: gid, from: from, isKept: isKept, context, &effects) { return }
         guard let place = directory.find(key) else { return }
         guard directory[place].lineOperation?.gid == gid,
             let target = directory[place].lineOperation?.targets.firstIndex(of: from)
@@ -180,17 +178,13 @@ extension CacheHome {
             advanceGroups(context, &effects)
             if index == nil { resumeWaiters(context, &effects) }
         }
-        lastPlaced = max(lastPlaced, index ?? 0)
-        admitted.place(at: lastPlaced)
-        if case .commit(let command) = proposal.command, let id = proposal.id {
-            return placed(command, of: id, at: index, refusal)
-        }
+        if let index { proposals.notePlaced(proposal, at: index) }
+        room.notePlaced(through: proposals.lastPlaced)
+        if case .commit = proposal.command, let id = proposal.id { return placed(group: id, at: index, refusal) }
         if case .slot = proposal.command { return placedMove(at: index, context, &effects) }
-        if let index { proposed[index] = proposal }
         if case .effects(let sets) = proposal.command {
             return placed(writeSets: sets.count, isTaken: index != nil, &effects)
         }
-        if index != nil, case .expire(let entries) = proposal.command { proposedRemovals += entries.count }
         if index == nil, !refusePipelined(proposal, refusal, context, &effects) {
             for key in proposal.command.keys { refused(key, refusal, context, &effects) }
         }
@@ -199,42 +193,10 @@ extension CacheHome {
     /// At the end of each turn: proposes the SETs, the owners' data and the removals that have come in it.
     package mutating func proposeGathered(into effects: inout HomeEffects) {
         proposeWriteSets(&effects)
-        Self.split(&gatheredSets, size: { $0.bytes }) {
-            effects.proposals.append(HomeProposal(id: nil, floor: 0, command: .sets(SetList($0)), sets: $0))
-        }
-        Self.propose(&gathered, as: CacheCommand.persist, &effects) { $0.key.bytes.count + ($0.data.value?.count ?? 0) }
-        Self.propose(&gatheredRemovals, as: CacheCommand.expire, &effects) { $0.key.bytes.count }
-        if !gatheredEvictions.isEmpty {
-            Self.propose(&gatheredEvictions, as: CacheCommand.evict, &effects) { $0.key.bytes.count }
-        }
+        proposals.proposeGathered(&effects)
     }
 
-    private static func propose<Entry>(
-        _ all: inout [Entry],
-        as command: ([Entry]) -> CacheCommand,
-        _ effects: inout HomeEffects,
-        size: (Entry) -> Int
-    ) {
-        split(&all, size: size) { effects.proposals.append(HomeProposal(id: nil, floor: 0, command: command($0))) }
-    }
-
-    /// Empties the list into batches that fit into an entry each.
-    private static func split<Entry>(_ all: inout [Entry], size: (Entry) -> Int, take: ([Entry]) -> Void) {
-        var (start, bytes) = (0, 0)
-        for place in all.indices {
-            bytes += size(all[place])
-            let isFull = bytes >= CacheCommand.maxBatchBytes || place + 1 - start == CacheCommand.maxBatch
-            guard isFull || place == all.count - 1 else { continue }
-            take(Array(all[start...place]))
-            (start, bytes) = (place + 1, 0)
-        }
-        all = []
-    }
-
-    package var hasGathered: Bool {
-        !gatheredSets.isEmpty || !gathered.isEmpty || !gatheredRemovals.isEmpty || !gatheredEvictions.isEmpty
-            || groupCommit.hasWaiting
-    }
+    package var hasGathered: Bool { proposals.hasGathered || groupCommit.hasWaiting }
 
     /// The log takes nothing more for the moment. Whoever was told to release the line may have done so; nobody is told
     /// of a change.
@@ -272,7 +234,7 @@ extension CacheHome {
         // Targets that have not acknowledged remain holders: the next change asks them again.
         refuse(lineOperation.work, key, reason, &effects)
         if case .expire = lineOperation.work.kind {
-            expiries.insert(key, at: context.now + configuration.resendInterval)
+            expiries.retry(key, at: context.now + configuration.resendInterval)
             // Whoever waits would meet the same expired value and have its removal proposed again at once, without end.
             let waiting = line.queue
             line.queue = waiting.filter(\.isPut)
@@ -288,7 +250,7 @@ extension CacheHome {
         _ effects: inout HomeEffects
     ) {
         if case .group(let id) = work.kind { return turnAway(id, from: key, reason) }
-        if case .evict = work.kind { return evictor.end(key) }
+        if case .evict = work.kind { return room.endEviction(of: key) }
         if case .batch(let id) = work.kind { return _ = batches.wake(id, at: key, isReserved: false) }
         guard let reason else { return }
         switch work.kind {
@@ -306,19 +268,19 @@ extension CacheHome {
         _ context: HomeContext,
         into effects: inout HomeEffects
     ) {
-        lastApplied = max(lastApplied, index)
-        admitted.release(through: lastApplied)
+        let known = proposals.takeApplied(index)
+        room.noteApplied(through: proposals.lastApplied)
         defer {
             advanceGroups(context, &effects)
             if context.evicts { evictIfDue(context, &effects) }
-            if !roomWaiters.isEmpty { resumeWaiters(context, &effects) }
+            if !room.waiters.isEmpty { resumeWaiters(context, &effects) }
         }
-        guard let proposal = proposed.removeValue(forKey: index) else {
+        guard let proposal = consume known else {
             appliedToGroups(index, response, context, &effects)
             return openIfReady(context, &effects)
         }
         var isFirst = false
-        let own = CacheVersion(index: index &+ (slots?.versionOffset ?? 0))
+        let own = CacheVersion(index: index &+ (mover.slots?.versionOffset ?? 0))
         if case .written(_, let version, _) = response { isFirst = version.index == own.index }
         switch proposal.command {
         case .write(let key, _):
@@ -331,12 +293,11 @@ extension CacheHome {
         case .removeAll: forgetExpiries()
         case .effects(let sets): applied(writeSets: sets.count, context, &effects)
         case .expire(let entries):
-            proposedRemovals -= entries.count
             for entry in entries { applied(entry.key, response, isFirst, context, &effects) }
         case .evict(let entries):
             statistics.evictions += UInt64(entries.count)
             for entry in entries {
-                evictor.end(entry.key)
+                room.endEviction(of: entry.key)
                 if !endLoneEviction(entry.key) { applied(entry.key, response, isFirst, context, &effects) }
             }
         default: for key in proposal.command.keys { applied(key, response, isFirst, context, &effects) }

@@ -29,7 +29,7 @@ extension CacheHome {
         }
         statistics.writeBacks += 1
         // Its version keeps the index of the last logged write.
-        noteUse(KeyTag(key.hash), context)
+        room.noteUse(KeyTag(key.hash), context)
         change(.persist([CacheKeyData(key, data)]), work, key, &line, current, context, &effects)
     }
 

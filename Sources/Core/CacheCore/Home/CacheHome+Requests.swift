@@ -10,20 +10,20 @@ extension CacheHome {
         _ context: HomeContext,
         into effects: inout HomeEffects
     ) {
-        guard phase != .idle, view.contains(from) else {
+        guard phase != .idle, members.view.contains(from) else {
             statistics.staleMessages += 1
             return
         }
         switch request {
-        case .uses(let tags): for tag in tags { noteUse(tag, context) }
+        case .uses(let tags): for tag in tags { room.noteUse(tag, context) }
         case .synchronised(let view, let policies, let terms):
-            agreement.note(terms, digest: policies, of: from, shards: configuration.shardCount, context)
+            room.note(terms, digest: policies, of: from, context)
             learn(view, context.now, &effects)
-            unsynchronised[from] = nil
+            members.noteSynchronised(from)
             openIfReady(context, &effects)
         case .put(let key, let gid, .restore, let data):
-            let isAwaited = phase == .synchronising && serves(key)
-            if isAwaited { restoring += 1 }
+            let isAwaited = phase == .synchronising && mover.serves(key)
+            if isAwaited { members.beginRestore() }
             let work = HomeWork(from: from, kind: .put(gid: gid, .restore, data), isAwaited: isAwaited)
             accept(work, key, context, &effects)
         case .sets(let sets):
@@ -47,7 +47,7 @@ extension CacheHome {
     }
 
     mutating func stall(_ from: CacheMember, _ request: HomeRequest, _ effects: inout HomeEffects) {
-        if stalled.count < configuration.maxStalled * weight { return stalled.append((from, request)) }
+        if stalled.count < configuration.maxStalled * mover.weight { return stalled.append((from, request)) }
         let reason = HomeRefusal.busy(reason: "too many requests are waiting for the shard's home")
         switch request {
         case .read(let key, let number, _):
@@ -148,7 +148,7 @@ extension CacheHome {
 
     /// Its sender has been answered, or is gone, or comes again.
     mutating func conclude(_ work: HomeWork) {
-        if work.isAwaited, restoring > 0 { restoring -= 1 }
+        if work.isAwaited { members.endRestore() }
     }
 
     private static var crowded: HomeRefusal { .busy(reason: "too many requests are waiting for the key") }
@@ -174,12 +174,14 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) -> Bool {
-        guard serves(key) else { return divert(work, key, &effects) }
+        guard mover.serves(key) else { return divert(work, key, &effects) }
         if uncommitted.contains(key) { return proceedUncommitted(work, key, &line, context, &effects) }
         if barrier.isClosed, case .write(let write) = work.kind {
             // As a write set it need not wait for the listings, and does not keep them from its key.
             guard line.pipelined.isEmpty else { return false }
-            if !line.isSilent, view.contains(work.from), join(write, from: work.from, key, &line, context, &effects) {
+            if !line.isSilent, members.view.contains(work.from),
+                join(write, from: work.from, key, &line, context, &effects)
+            {
                 return true
             }
         } else if pipeline(work, key, &line, context, &effects) {
@@ -197,7 +199,7 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) {
-        guard view.contains(work.from) else { return conclude(work) }
+        guard members.view.contains(work.from) else { return conclude(work) }
         forgetRemoved(&line)
         guard let current = context.store.current(key) else {
             if !needsCurrent(work, key), !line.isSilent {
@@ -232,7 +234,7 @@ extension CacheHome {
     ) {
         if current.isExpired(context.stamp), line.isSilent, case .expire = work.kind {
             // Its owner may have written since, and expires it itself. If it has not, it releases it unseen.
-            return expiries.insert(key, at: context.now + configuration.patience)
+            return expiries.retry(key, at: context.now + configuration.patience)
         }
         if current.isExpired(context.stamp), !line.isSilent, context.store.holds(key) {
             // Nobody may learn that it is gone while another can still read it.

@@ -35,7 +35,7 @@ extension CacheHome {
         switch call.request {
         case .release(let id):
             endHold(id, context, &effects)
-            dropParkedHolds(of: id, &effects)
+            mover.dropParkedHolds(of: id, &effects)
             return effects.answers.append((call.id, .answer(.ended)))
         // The pieces that follow the first must get through, since the clearing waits for their end.
         case .prepare, .piece:
@@ -47,15 +47,15 @@ extension CacheHome {
         case .hold, .commit, .decide: break
         case .finish, .outcome, .confirm, .renew: return
         }
-        guard transactions.groups.count + transactions.prepared.count < configuration.maxGroups * weight else {
+        guard transactions.groups.count + transactions.prepared.count < configuration.maxGroups * mover.weight else {
             let reason = "too many transactions are waiting for the shard's home"
             return effects.answers.append((call.id, .failed(.busy(reason: reason))))
         }
         var group = HomeGroup(call, kept: context.transactions.tables.prepared[call.request.id]?.lastChange?.key)
-        if slots != nil {
-            if let place = group.keys.lazy.compactMap({ [slots] in slots?.detour(for: $0.key) }).first {
+        if let slots = mover.slots {
+            if let place = group.keys.lazy.compactMap({ slots.detour(for: $0.key) }).first {
                 group.stage = .failed(.answer(.moved(place)))
-            } else if parkIfInRange(group) {
+            } else if mover.parkIfInRange(group, isUnderWay: transactions.isUnderWay(call.request.id)) {
                 return
             }
         }
@@ -126,14 +126,14 @@ extension CacheHome {
         guard part.bases.reduce(0, { $0 + ($1.data.value?.count ?? 0) }) <= EntrySize.largest.bytes else {
             return setStage(group.call.id, .failed(.answer(.refused(.tooLarge))))
         }
-        var demand = demand(of: part.steps, context)
-        switch judge(&demand, of: part.steps, context) {
+        var demand = room.demand(of: part.steps, context)
+        switch room.judge(&demand, of: part.steps, context) {
         case .taken:
-            admitted.add(demand.growth)
+            room.admit(demand.growth)
             propose(command(part), group, &effects)
         case .waits:
             setStage(group.call.id, .awaitingRoom)
-            awaitRoom(for: .group(group.call.id), demand, context)
+            room.wait(for: .group(group.call.id), demand, context)
         case .refused(let reason):
             setStage(group.call.id, .failed(.answer(.refused(reason == .tooDirty ? .tooDirty : .outOfMemory))))
         }
@@ -177,12 +177,8 @@ extension CacheHome {
     }
 
     /// The entry of a group has its place in the log, or none.
-    mutating func placed(_ command: TransactionCommand, of id: RequestID, at index: UInt64?, _ refusal: HomeRefusal?) {
+    mutating func placed(group id: RequestID, at index: UInt64?, _ refusal: HomeRefusal?) {
         guard let index else { return setStage(id, .failed(refusal.map(TransactionReply.init))) }
-        switch command {
-        case .prepare, .piece: lastPrepare = index
-        default: break
-        }
         transactions.proposed[index] = id
     }
 
@@ -240,17 +236,11 @@ extension CacheHome {
     mutating func expireHolds(_ context: HomeContext, _ effects: inout HomeEffects) {
         for request in transactions.holds.values.joined() {
             guard let hold = transactions.groups[request], case .held(let limit) = hold.stage else { continue }
-            if limit <= context.now || view.member(hold.call.from) == nil { end(hold, nil, context, &effects) }
+            if limit <= context.now || members.view.member(hold.call.from) == nil { end(hold, nil, context, &effects) }
         }
     }
 
-    func leavesOut(_ rule: PlantedTransactionBug) -> Bool {
-        #if PLANTED_BUGS
-            configuration.plantedTransactionBug == rule
-        #else
-            false
-        #endif
-    }
+    func leavesOut(_ rule: PlantedTransactionBug) -> Bool { configuration.leavesOut(rule) }
 }
 
 extension TransactionReply {

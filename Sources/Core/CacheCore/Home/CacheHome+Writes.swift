@@ -14,7 +14,7 @@ extension CacheHome {
     ) {
         // What an owner has not logged is looked for at the owner, so it stays one as long as it has such data.
         if write.held == .nothing, write.data == nil, line.gid(of: work.from) == write.gid { line.drop(work.from) }
-        let (admission, demand) = judge(write.payload, key, current, context)
+        let (admission, demand) = room.judge(write.payload, key, current, context)
         if case .refused(let refusal) = admission {
             let answers = Array(repeating: CacheAnswer.refused(refusal), count: write.earlier.count + 1)
             return answerUnchanged(answers, write, work, key, &line, current, context, &effects)
@@ -23,7 +23,7 @@ extension CacheHome {
             var lineOperation = newLineOperation(work, context.now)
             lineOperation.log = .awaitingRoom
             lineOperation.isPreparation = true
-            awaitRoom(for: .line(key, gid: lineOperation.gid), demand, context)
+            room.wait(for: .line(key, gid: lineOperation.gid), demand, context)
             return ask(lineOperation, key, &line, &effects)
         }
         let owner = otherOwner(of: line, than: work.from)
@@ -54,7 +54,7 @@ extension CacheHome {
         if needsCurrent, write.data == nil, let base = context.base(key, current) {
             payload = payload.with(LineData(base, context.stamp))
         }
-        admitted.add(demand.growth)
+        room.admit(demand.growth)
         change(.write(key, payload), work, key, &line, current, context, &effects)
     }
 
@@ -106,14 +106,10 @@ extension CacheHome {
     }
 
     mutating func propose(_ command: CacheCommand, _ work: HomeWork, _ key: CacheKey, _ effects: inout HomeEffects) {
-        switch (work.kind, command) {
-        case (.write(let write), .write):
-            effects.proposals.append(HomeProposal(id: write.id, floor: write.floor, command: command))
-        case (_, .persist(let entries)): gathered += entries
-        case (_, .expire(let entries)): gatheredRemovals += entries
-        case (_, .evict(let entries)): gatheredEvictions += entries
-        default: effects.proposals.append(HomeProposal(id: nil, floor: 0, command: command))
+        guard case .write(let write) = work.kind, case .write = command else {
+            return proposals.propose(command, &effects)
         }
+        effects.proposals.append(HomeProposal(id: write.id, floor: write.floor, command: command))
     }
 
     /// - Parameter answers: of all the write's operations.
@@ -171,7 +167,7 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) {
-        guard view.contains(writer.from) else { return }
+        guard members.view.contains(writer.from) else { return }
         let held = line.gid(of: writer.from) != nil
         let isOwner = held || earnsLine(writer, key)
         history.noteWrite(key.hash, by: writer.from.node, at: nextGid)
@@ -215,7 +211,7 @@ extension CacheHome {
         _ line: borrowing DirectoryLine,
         _ context: HomeContext
     ) -> Bool {
-        guard writer.isLogged, !line.isSilent, writer.from != own else { return true }
+        guard writer.isLogged, !line.isSilent, writer.from != members.own else { return true }
         return context.store.versionOfString(key, fromBytes: configuration.longValueBytes) == nil
     }
 
@@ -227,10 +223,10 @@ extension CacheHome {
         _ response: CacheResponse,
         into effects: inout HomeEffects
     ) {
-        guard phase != .idle, view.contains(from) else { return }
+        guard phase != .idle, members.view.contains(from) else { return }
         guard phase == .active else {
             // Others may still read the old value, so the answer waits for the epoch.
-            if stalled.count < configuration.maxStalled * weight { stalled.append((from, .write(key, write))) }
+            if stalled.count < configuration.maxStalled * mover.weight { stalled.append((from, .write(key, write))) }
             return
         }
         if let place = directory.find(key), case .write(let present)? = directory[place].lineOperation?.work.kind,

@@ -133,6 +133,9 @@ struct HomeTransactions: Sendable {
     var ready: [RequestID] = []
     /// FLUSHALL waits for what is prepared, and nothing more is prepared meanwhile.
     var isClearWanted = false
+
+    /// Whether the transaction holds keys here, or has prepared some.
+    func isUnderWay(_ id: TransactionID) -> Bool { holds[id] != nil || prepared[id] != nil }
 }
 
 extension TransactionStep {

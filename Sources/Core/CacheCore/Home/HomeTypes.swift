@@ -118,6 +118,22 @@ package struct HomeConfiguration: Sendable {
     #endif
 
     package init() {}
+
+    func leavesOut(_ rule: PlantedCacheBug) -> Bool {
+        #if PLANTED_BUGS
+            plantedBug == rule
+        #else
+            false
+        #endif
+    }
+
+    func leavesOut(_ rule: PlantedTransactionBug) -> Bool {
+        #if PLANTED_BUGS
+            plantedTransactionBug == rule
+        #else
+            false
+        #endif
+    }
 }
 
 /// What a home's node knew when a quorum was asked whether it still leads.

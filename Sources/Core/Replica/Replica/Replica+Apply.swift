@@ -8,7 +8,7 @@ import SynclineRaftCore
 extension Replica {
     mutating func apply(_ entries: [Entry], _ now: Instant, _ effects: inout ReplicaEffects) {
         shardEffects.cache.wantsChanges = leadership.home.wantsChanges
-        shardEffects.cache.copiedKey = leadership.home.copiedKey()
+        shardEffects.cache.copiedKey = leadership.home.mover.copiedKey()
         shardEffects.isAnswering = leadership.callers.count > 0
         defer {
             effects.events.take(from: &shardEffects.locks.events)

@@ -68,7 +68,7 @@ extension Replica {
                 resolver.answered(shard, request, reply, now: now, into: &wanted)
             }
         case .slotAnswer(let number, let answer):
-            leadership.home.answered(slotRequest: number, with: answer, now: now, into: &leadership.homeEffects)
+            leadership.home.mover.answered(slotRequest: number, with: answer, now: now, into: &leadership.homeEffects)
         }
         emitHome(now, &effects)
     }
@@ -101,7 +101,7 @@ extension Replica {
             leadership.cacheTimekeeper.observe(view, now: now)
             effects.cacheView = view
         }
-        if !shardEffects.cache.copiedChanges.isEmpty { leadership.home.note(shardEffects.cache.copiedChanges) }
+        if !shardEffects.cache.copiedChanges.isEmpty { leadership.home.mover.note(shardEffects.cache.copiedChanges) }
         guard !shardEffects.cache.isEmpty else { return }
         if shardEffects.cache.hasMovedSlot { followSlots(now, &effects) }
         for (key, expiresAt) in shardEffects.cache.expiries {

@@ -68,7 +68,7 @@ extension Replica {
             let goal = MembershipGoal(holders: map[shard].holders, version: map[shard].version)
             (placementState.goal, placementState.isMoving) = (goal, !map[shard].isSettled)
             placementState.isUpgraded = map.isUpgraded
-            leadership.home.follow(map: map.layout, as: shard)
+            leadership.home.mover.follow(map: map.layout, as: shard)
             drive(.goal(goal), now, &effects)
         case .report(let node, let report):
             guard let map = state.cluster.map else { return }

@@ -7,7 +7,7 @@ import SynclineRaftCore
 extension Replica {
     /// Runs on each tick of a leader, and at the end of each turn.
     mutating func moveSlot(_ now: Instant, _ effects: inout ReplicaEffects) {
-        guard leadership.home.isMovingSlot, isLeading, mayPropose else { return }
+        guard leadership.home.mover.isMoving, isLeading, mayPropose else { return }
         leadership.home.moveSlot(of: state.cache, homeContext(now), into: &leadership.homeEffects)
         emitHome(now, &effects)
         serveTransactions(now, &effects)
@@ -16,7 +16,7 @@ extension Replica {
     /// Tells the home and the node which keys the shard has.
     mutating func followSlots(_ now: Instant, _ effects: inout ReplicaEffects) {
         leadership.home.follow(state.cache.slots, homeContext(now), into: &leadership.homeEffects)
-        raft.uncommittedWeight = leadership.home.weight
+        raft.uncommittedWeight = leadership.home.mover.weight
         effects.layout = state.cache.slots?.layout
     }
 

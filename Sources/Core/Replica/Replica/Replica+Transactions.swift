@@ -72,7 +72,7 @@ extension Replica {
             from: from,
             request
         )
-        guard leadership.transactionCallers.note(call, weight: leadership.home.weight, now) else {
+        guard leadership.transactionCallers.note(call, weight: leadership.home.mover.weight, now) else {
             return refuse(routed, to: from, Self.crowded, &effects)
         }
         guard leadership.home.takesTransactions, leadership.transactionCallers.epoch == leadership.home.epoch
