@@ -65,7 +65,7 @@ struct TidyTests {
             #"\bClusterMap\.\w+Level\b"#,
             onlyIn: [
                 "PlacementCore/", "Wire/", "Doctor/", "UpgradeState", "MemberViews", "NodeAdministrator.swift",
-                "ProgramFormats", "DataDirectory+Map", "Restore.swift", "LoopCache.swift", "EngineConfiguration.swift",
+                "ProgramFormats", "DataDirectory+Map", "Restore.swift", "LoopLease.swift", "EngineConfiguration.swift",
             ],
             "features that wait for a level"
         )

@@ -5,7 +5,7 @@ import SynclineEngine
 import SynclinePrimitives
 
 extension SimProcess {
-    var keeper: LeaseKeeper? { engine?.context.loops[0].cache.keeper }
+    var keeper: LeaseKeeper? { engine?.context.loops[0].cache.lease.keeper }
 
     var isCacheIdle: Bool { engine?.context.cache.stripes.allSatisfy { $0.requestor.withLock { $0.isIdle } } ?? true }
 

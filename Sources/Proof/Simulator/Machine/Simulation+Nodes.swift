@@ -71,7 +71,7 @@ extension Simulation {
         process.isDone = true
         process.accept(client: 0, timeout: swarm.requestTimeout) { [unowned self] connection in
             losesLines(process)
-            if let member = connection.port.cache.retire(), random.chance(1, in: 2) {
+            if let member = connection.port.cache.lease.retire(), random.chance(1, in: 2) {
                 connection.port.submit(.cache(.leave(member)), to: .system, timeout: nil) { _ in }
             }
             connection.port.upkeep?.membership.isDone = true

@@ -84,7 +84,7 @@ extension Simulation {
         for node in nodes where node.condition == .running {
             guard let process = node.process, let context = process.engine?.context else { continue }
             for loop in context.loops {
-                if !loop.cache.coordinator.isIdle { missing.append("node \(node.index) coordinates") }
+                if !loop.cache.transactions.coordinator.isIdle { missing.append("node \(node.index) coordinates") }
                 if process.scripts.loop(loop.loop, context.budget).hasRounds {
                     missing.append("node \(node.index) has a round")
                 }

@@ -119,7 +119,7 @@ actor BackupService {
         let loop = context.loops[0]
         return await withCheckedContinuation { continuation in
             loop.loop.execute {
-                loop.cache.flushOwn(within: Self.quorumLimit) { continuation.resume(returning: $0.left) }
+                loop.cache.administration.flushOwn(within: Self.quorumLimit) { continuation.resume(returning: $0.left) }
             }
         }
     }

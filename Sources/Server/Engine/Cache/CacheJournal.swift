@@ -105,7 +105,7 @@ final class CacheJournal: Sendable {
                 case .failure(let error): return onFailure(error)
                 }
                 for (writes, stripe, loop) in outstanding.take(through: number) {
-                    loop.post(.perform { $0.cache.journalled(writes, of: stripe, in: segment) })
+                    loop.post(.perform { $0.cache.journal.journalled(writes, of: stripe, in: segment) })
                 }
             }
         )
@@ -119,7 +119,7 @@ final class CacheJournal: Sendable {
             && clock.now().nanoseconds >= opensAt.load(ordering: .relaxed)
     }
 
-    /// The loop is told by `LoopCache.journalled`.
+    /// The loop is told by `LoopJournal.journalled`.
     func write(_ writes: [JournalledWrite], of stripe: CacheStripe, for loop: ShardLoop) {
         let now = clock.now().milliseconds
         let bodies = writes.map { write in

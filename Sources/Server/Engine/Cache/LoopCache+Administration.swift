@@ -1,116 +1,89 @@
 // SPDX-License-Identifier: Apache-2.0
-import Logging
+import NIOCore
 import Synchronization
 import SynclineCacheCore
 import SynclinePlacementCore
-import SynclinePorts
-import SynclinePrimitives
+package import SynclinePorts
+package import SynclinePrimitives
 import SynclineReplica
 import SynclineStorage
 
-/// `LINE`, statistics, and what concerns many keys.
+/// What operators ask of the cache, and what concerns many keys.
 extension LoopCache {
-    // MARK: LINE
-
-    private static let inspectionTime = Interval.milliseconds(500)
-
     func inspect(_ key: CacheKey, completion: @escaping (Result<LineReport, CacheFailure>) -> Void) {
-        let context = loop.context
-        let shard = layout.shard(of: key.hash)
-        let members = context.map.nodes.map(\.id)
-        let (home, epoch) = cache.stripes[Int(shard.rawValue)].requestor.withLock { ($0.home, $0.epoch) }
-        let deadline = clock.now() + Self.inspectionTime
-        let poll = NodePolls<LineInspection>.Poll(waiting: Set(members), deadline: deadline) { found in
-            let nodes = context.map.nodes.map { member in
-                NodeLine(
-                    node: member.name,
-                    state: found[member.id]?.state ?? .invalid,
-                    version: found[member.id]?.version,
-                    leaseRemaining: found[member.id]?.leaseRemaining,
-                    isReachable: found[member.id] != nil
-                )
+        administration.inspect(key, completion: completion)
+    }
+
+    var statistics: CacheStatistics { administration.statistics }
+
+    func flush(everywhere: Bool, completion: @escaping (Result<Int, CacheFailure>) -> Void) {
+        let limit = loop.router.configuration.requestTimeout
+        if everywhere { return administration.flushEverywhere(within: limit, completion) }
+        flush(within: limit, completion: completion)
+    }
+
+    package func flush(within limit: Interval, completion: @escaping (Result<Int, CacheFailure>) -> Void) {
+        administration.flushOwn(within: limit) { report in
+            guard report.left > 0 else { return completion(.success(report.lines)) }
+            let reason = "\(report.left) of \(report.lines) lines could not be written back in time"
+            completion(.failure(report.left < report.lines ? .partly(reason: reason) : .unavailable(reason: reason)))
+        }
+    }
+
+    // MARK: Dropping a line
+
+    func evict(_ key: CacheKey, completion: @escaping (Result<Bool, CacheFailure>) -> Void) {
+        evict(key, clock.now() + loop.router.configuration.requestTimeout, completion)
+    }
+
+    /// A line that is being written is not released in the middle: it is tried again.
+    private func evict(
+        _ key: CacheKey,
+        _ deadline: Instant,
+        _ completion: @escaping (Result<Bool, CacheFailure>) -> Void
+    ) {
+        let token = callers.insert { result in
+            switch result {
+            case .written(let answer, _): return completion(.success(answer == .done))
+            case .read, .run: invariantFailure("an eviction was answered as something else")
+            case .failed(let failure):
+                guard self.clock.now() < deadline else { return completion(.failure(CacheFailure(failure))) }
+                self.loop.loop.assumeIsolated().scheduleTask(in: LoopAdministration.pollInterval) {
+                    self.evict(key, deadline, completion)
+                }
             }
-            let name = home.flatMap { context.map.name(of: $0) }
-            var report = LineReport(shard: shard, home: name, epoch: epoch.term, nodes: nodes)
-            guard home.map({ found[$0] != nil }) == true else { return completion(.success(report)) }
-            self.findStub(of: key, timeout: Self.inspectionTime) {
-                report.collection = $0
-                completion(.success(report))
+        }
+        let stripe = stripe(key.hash)
+        let origin = loop
+        onOwner(of: stripe) { cache in
+            let result = cache.evictNow(key, stripe)
+            if cache.loop === origin {
+                cache.callers.remove(token)?(result)
+            } else {
+                origin.post(.perform { $0.cache.callers.remove(token)?(result) })
             }
         }
-        let ticket = inspections.begin(poll, on: loop)
-        for node in members where node != context.node { loop.enqueue(.inspectLine(ticket: ticket, key), to: node) }
-        loop.scheduleTurn()
-        inspections.note(look(key), ticket, from: context.node)?.end()
     }
 
-    func look(_ key: CacheKey) -> LineInspection {
-        let now = loop.leaseTime()
-        return stripe(key.hash).requestor.withLock { requestor in
-            let slot = key.bytes.withUnsafeBytes { requestor.hit(key.hash, $0, now: now) }
-            return LineInspection(
-                state: slot.map { requestor.lines.state($0) } ?? .invalid,
-                version: slot.map { requestor.lines.version($0) },
-                leaseRemaining: requestor.leaseEnd > now ? requestor.leaseEnd.since(now).milliseconds : nil
-            )
+    private func evictNow(_ key: CacheKey, _ stripe: CacheStripe) -> CacheCallResult {
+        var result = CacheCallResult.written(.notDone, .zero)
+        step(stripe) { requestor, effects in
+            guard let slot = requestor.lines.find(key) else { return }
+            guard !requestor.isWriting(key) else {
+                result = .failed(.busy(reason: "a write of the key is under way"))
+                return
+            }
+            result = .written(.done, .zero)
+            requestor.evict(slot, now: clock.now(), into: &effects)
+            requestor.sendHints(into: &effects)
         }
+        return result
     }
 
-    // MARK: Statistics
-
-    /// Makes this loop's figures readable for the other loops.
-    func shareFigures(_ now: Instant) {
-        let homes = loop.hosted.compactMap { $0?.replica.leadership.home.statistics }
-        let dissenters = loop.hosted.compactMap { $0?.replica.leadership.home.dissenter }
-        if exchange(&dissenter, with: dissenters.min()) != dissenter, let name = dissenter.flatMap(loop.map.name) {
-            loop.log.warning(
-                "the nodes differ in cache-store-policy or cache-store-bytes; give all of them the same",
-                metadata: ["other": "\(name)", "own": "\(loop.context.configuration.cache.storePolicyText)"]
-            )
-        }
-        let figures = LoopCacheFigures(
-            counts: counts,
-            homes: homes,
-            disputed: dissenters.count,
-            store: loop.backingStore?.figures(now)
-        )
-        loop.cacheFigures.withLock { $0 = figures }
-    }
-
-    var statistics: CacheStatistics {
-        var sum = CacheStatistics()
-        for other in loop.context.loops {
-            // The counts of other loops are as old as their last publication.
-            var figures = other.cacheFigures.withLock { $0 }
-            if other === loop { figures.counts = counts }
-            figures.add(to: &sum)
-        }
-        let now = clock.now()
-        for stripe in cache.stripes { stripe.requestor.withLock { Self.add($0, to: &sum, now) } }
-        sum.limitBytes = UInt64(cache.limitBytes)
-        sum.leaseLosses = cache.leaseLosses.load(ordering: .relaxed)
-        sum.journal = cache.journal.statistics
-        return sum
-    }
-
-    private static func add(_ requestor: borrowing CacheRequestor, to sum: inout CacheStatistics, _ now: Instant) {
-        for state in LineState.allCases {
-            sum.lines[Int(state.rawValue)] += UInt64(requestor.lines.count(of: state))
-        }
-        sum.bytes += UInt64(requestor.lines.bytes)
-        sum.dirtyLines += UInt64(requestor.unloggedCount)
-        sum.dirtyBytes += UInt64(requestor.lines.dirtyBytes)
-        sum.dirtyAge = max(sum.dirtyAge, requestor.dirtyAge(now))
-        let counts = requestor.statistics
-        for index in counts.transitions.indices { sum.transitions[index] += counts.transitions[index] }
-        sum.invalidationsReceived += counts.invalidations
-        sum.fills += counts.fills
-        sum.writeBacks += counts.writeBacks
-        sum.evictions += counts.evictions
-        sum.staleMessages += counts.staleMessages
-        sum.synchronisations += counts.synchronisations
-        let left = requestor.leaseEnd > now ? requestor.leaseEnd.since(now).milliseconds : 0
-        sum.leaseRemaining = max(sum.leaseRemaining, left)
+    func onOwner(of stripe: CacheStripe, _ body: @escaping @Sendable (LoopCache) -> Void) {
+        let owner = owner(stripe.shard)
+        if owner === loop { return body(self) }
+        owner.post(.perform { body($0.cache) })
     }
 
     // MARK: All shards
@@ -239,42 +212,6 @@ extension LoopCache {
             var walk = walk
             if let page = walk.add(keys, next: next) { return completion(.success(page)) }
             self.scan(walk, database, only: type, completion)
-        }
-    }
-}
-
-/// One loop's part of the cache's statistics.
-struct LoopCacheFigures {
-    var counts = LoopCacheCounts()
-    var homes: [HomeStatistics] = []
-    var disputed = 0
-    var store: CacheStatistics.Memory?
-
-    fileprivate func add(to sum: inout CacheStatistics) {
-        sum.hits += counts.hits
-        sum.misses += counts.misses
-        sum.writes += counts.writes
-        sum.ownedWrites += counts.ownedWrites
-        sum.staleReads += counts.staleReads
-        sum.disputedShards += UInt64(disputed)
-        for home in homes {
-            sum.evictedKeys += home.evictions
-            sum.invalidationsSent += home.invalidations
-            sum.invalidationsAcknowledged += home.acknowledged
-            sum.invalidationsExpired += home.expired
-            sum.recalls += home.recalls
-            sum.expirations += home.expirations
-            sum.staleMessages += home.staleMessages
-        }
-        if let store {
-            sum.memory.writes += store.writes
-            sum.memory.writeFailures += store.writeFailures
-            sum.memory.fetches += store.fetches
-            sum.memory.fetchFailures += store.fetchFailures
-            sum.memory.dirtyKeys += store.dirtyKeys
-            sum.memory.dirtyBytes += store.dirtyBytes
-            sum.memory.dirtyAge = max(sum.memory.dirtyAge, store.dirtyAge)
-            sum.memory.quarantinedKeys += store.quarantinedKeys
         }
     }
 }

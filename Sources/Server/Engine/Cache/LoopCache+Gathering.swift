@@ -29,8 +29,10 @@ extension LoopCache {
         while let shard = gathered.nextShard() { step(cache.stripes[Int(shard.rawValue)]) { _, _ in } }
     }
 
+    func resumeCaller(_ token: UInt64, _ result: CacheCallResult) { callers.remove(token)?(result) }
+
     func answer(_ token: UInt64, _ result: CacheCallResult, _ now: Instant) {
-        guard token & GatheredWriter.mark != 0 else { return callers.remove(token)?(result) ?? () }
+        guard token & GatheredWriter.mark != 0 else { return resumeCaller(token, result) }
         guard let writer = writers.remove(token ^ GatheredWriter.mark) else { return }
         endWrite(writer.ticket)
         loop.context.metrics.cache.writeTime.observe(now.since(writer.begun).nanoseconds)

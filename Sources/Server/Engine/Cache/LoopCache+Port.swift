@@ -98,7 +98,7 @@ extension LoopCache: CachePort {
         guard isDone else { return false }
         counts.writes += 1
         counts.ownedWrites += 1
-        if cache.trackers.load(ordering: .relaxed) > 0 { tellOfWrite(CacheKey(Array(key))) }
+        if cache.trackers.load(ordering: .relaxed) > 0 { tracking.tellOfWrite(CacheKey(Array(key))) }
         return true
     }
 
@@ -256,6 +256,14 @@ extension LoopCache: CachePort {
     func refusal(of keys: @autoclosure () -> some Sequence<CacheKey>) -> CacheFailure? {
         loop.context.seals.refusal(of: Array(keys()))
     }
+
+    func track(_ key: CacheKey, _ tracker: any CacheTracker) { tracking.track(key, tracker) }
+
+    func track(prefixes: [[UInt8]], _ tracker: any CacheTracker, ready: @escaping () -> Void) {
+        tracking.track(prefixes: prefixes, tracker, ready: ready)
+    }
+
+    func untrack(_ tracker: any CacheTracker) { tracking.untrack(tracker) }
 
     var confirmingReplicas: Int { (loop.map.shards.lazy.map(\.voters.count).min() ?? 1) / 2 }
 }

@@ -53,7 +53,7 @@ extension LoopCache {
 
     func learn(_ place: SlotPlace) {
         guard routes.learn(place) else { return }
-        coordinator.layout = layout
+        transactions.follow(layout)
         for shard in [place.source, place.target] {
             let weight = ShardSlots(own: shard, layout: layout).weight
             cache.stripes[Int(shard.rawValue)].requestor.withLock { $0.weight = weight }

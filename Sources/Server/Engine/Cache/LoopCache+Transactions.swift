@@ -7,9 +7,8 @@ import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
 import SynclineStorage
-import SynclineTelemetry
 
-/// Steps the loop's `TransactionCoordinator` for the front ends, and carries out what it wants.
+/// Checks and counts the front ends' transactions, and gives those that the lines cannot answer to `LoopTransactions`.
 extension LoopCache {
     func commit(
         _ commit: CacheTransaction,
@@ -33,7 +32,7 @@ extension LoopCache {
         }
         let deadline = deadline(after: options.timeout)
         counts.writes += UInt64(commit.steps.count(where: \.isWrite))
-        begin(.commit(commit, durability ?? .replicated, through: hold), deadline) { result in
+        transactions.begin(.commit(commit, durability ?? .replicated, through: hold), deadline) { result in
             self.discardLater(commit)
             switch result {
             case .committed(let outcomes): self.awaitStore(commit, outcomes, options, deadline, completion)
@@ -56,22 +55,20 @@ extension LoopCache {
         if let refusal = refusal(of: keys) { return completion(.failed(refusal)) }
         if let values = consistentReadOfLines(keys) { return completion(.found(values, nil)) }
         countReads(keys)
-        begin(.consistentRead(keys), deadline(after: timeout)) { completion(ConsistentReadResult($0)) }
+        transactions.begin(.consistentRead(keys), deadline(after: timeout)) { completion(ConsistentReadResult($0)) }
     }
 
     func hold(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (ConsistentReadResult) -> Void) {
         if let refusal = refusal(of: keys) { return completion(.failed(refusal)) }
         countReads(keys)
-        begin(.hold(keys), deadline(after: timeout)) { completion(.init($0)) }
+        transactions.begin(.hold(keys), deadline(after: timeout)) { completion(.init($0)) }
     }
 
-    func release(_ hold: TransactionHold) { coordinate { $0.release(hold, now: $1, into: &$2) } }
+    func release(_ hold: TransactionHold) { transactions.release(hold) }
 
-    func renew(_ hold: TransactionHold, for time: Interval) {
-        coordinate { $0.renew(hold, deadline: $1 + time, now: $1, into: &$2) }
-    }
+    func renew(_ hold: TransactionHold, for time: Interval) { transactions.renew(hold, for: time) }
 
-    var maxTransactionKeys: Int { coordinator.configuration.maxKeys }
+    var maxTransactionKeys: Int { transactions.coordinator.configuration.maxKeys }
 
     func isLogged(_ key: CacheKey) -> Bool { cache.durability(nil, of: key).isLogged }
 
@@ -79,17 +76,8 @@ extension LoopCache {
         loop.backingStore != nil && cache.durability(nil, of: key) == .through
     }
 
-    /// Runs on each tick of the loop.
-    func tickTransactions() {
-        guard !coordinator.isIdle else { return }
-        coordinate { $0.tick(now: $1, into: &$2) }
-    }
-
     /// The bytes of values that are copied without the coordinator, which reads in slices.
     private static let lookedBytes = 2 << 20
-    /// The length from which a value is worth a look at the budget. Shorter ones make a consistent read of 1 MiB at
-    /// most.
-    private static let chargedBytes = 256
 
     /// Does the double collect at once if all keys are lines of this node, which spares the coordinator most consistent
     /// reads.
@@ -133,82 +121,6 @@ extension LoopCache {
 
     private func deadline(after timeout: Interval?) -> Instant {
         clock.now() + (timeout ?? loop.router.configuration.requestTimeout)
-    }
-
-    private func begin(
-        _ task: TransactionTask,
-        _ deadline: Instant,
-        _ completion: @escaping (TransactionResult) -> Void
-    ) {
-        let token = transactionCallers.insert(completion)
-        coordinate { $0.begin(task, token: token, deadline: deadline, now: $1, into: &$2) }
-    }
-
-    /// A hit is answered at once, and a caller may come back from its completion. The outermost call carries out what
-    /// such steps want, so the stack stays shallow.
-    private func coordinate(_ body: (inout TransactionCoordinator, Instant, inout TransactionEffects) -> Void) {
-        let now = clock.now()
-        body(&coordinator, now, &transactionEffects)
-        guard !isCoordinating else { return }
-        isCoordinating = true
-        defer { isCoordinating = false }
-        let end = now + ShardLoop.slice
-        while !transactionEffects.isEmpty {
-            let effects = exchange(&transactionEffects, with: TransactionEffects())
-            for (token, shard, request, timeout) in effects.send {
-                loop.submit(.commit(request), to: shard, timeout: timeout) { response in
-                    if case .cache(.commit(.moved(let place))) = response { self.learn(place) }
-                    self.coordinate { $0.answered(token, TransactionReply(response), now: $1, into: &$2) }
-                }
-            }
-            for (key, call) in effects.calls {
-                if case .read = call.kind, clock.now() >= end { postpone(call, key) } else { carryOut(call, key) }
-            }
-            for (token, result) in effects.completed {
-                if !readShares.isEmpty { readShares[token] = nil }
-                transactionCallers.remove(token)?(result)
-            }
-        }
-    }
-
-    /// Hits are copied, and those of one snapshot may be too many or too long for one slice.
-    private func postpone(_ read: CacheCall, _ key: CacheKey) {
-        postponedReads.append((key, read))
-        guard postponedReads.count == 1 else { return }
-        loop.context.budget.turns(on: loop.loop).take { [self] in
-            let reads = exchange(&postponedReads, with: [])
-            coordinate { $2.calls += reads }
-        }
-    }
-
-    /// Hands the coordinator a result, or a failure in its place if the node has no room for both collects.
-    private func complete(_ token: UInt64, _ result: CacheCallResult) {
-        var result = result
-        if case .read(let data, _) = result, case let bytes = data.bytes, bytes >= Self.chargedBytes,
-            let (task, collected) = coordinator.collect(of: token)
-        {
-            // Values that fit once get through at an idle node, or their client would try again for ever.
-            let (budget, once) = (loop.context.budget, collected + bytes)
-            do {
-                try readShares[task, default: Reservation()].grow(to: min(2 * once, budget.limit), from: budget)
-            } catch {
-                result = .failed(.busy(reason: budget.reason))
-            }
-        }
-        coordinate { $0.completed(token, result, now: $1, into: &$2) }
-    }
-
-    private func carryOut(_ wanted: CacheCall, _ key: CacheKey) {
-        var time = loop.context.metrics.cache.writeTime
-        if case .read = wanted.kind {
-            if let (data, state) = line(of: key) { return complete(wanted.token, .read(data, state)) }
-            time = loop.context.metrics.cache.fillTime
-        }
-        let begun = clock.now()
-        call(key, wanted.kind, until: wanted.deadline) { [time] result in
-            time.observe(self.clock.now().since(begun).nanoseconds)
-            self.complete(wanted.token, result)
-        }
     }
 
     /// A transaction is answered once Redis has each of its keys of mode `through`.

@@ -28,8 +28,8 @@ struct LoopGauges {
         publish(loop.hosted.compactMap { $0 }, loop.copies.retired, to: metrics)
         loop.publishQueueAge(now: now)
         loop.context.memoryGuard.account.note(loop.memoryFigures, ofLoop: loop.index)
-        loop.cache.shareFigures(now)
-        let transactions = loop.cache.coordinator.statistics
+        loop.cache.administration.shareFigures(now)
+        let transactions = loop.cache.transactions.coordinator.statistics
         for figure in metrics.cache.transactions { figure.publish(transactions, after: lastTransactions) }
         lastTransactions = transactions
         guard loop.index == 0 else { return }

@@ -67,13 +67,13 @@ extension ShardLoop {
         case .cacheNotice(let shard, let envelope):
             if case .synchronise = envelope.notice { noteLeader(node, of: shard) }
             cache.receive(envelope, shard, from: node)
-        case .cacheView(let view): cache.learn(view)
+        case .cacheView(let view): cache.lease.learn(view)
         case .inspectLine(let ticket, let key):
-            enqueue(.lineInspected(ticket: ticket, cache.look(key)), to: node)
+            enqueue(.lineInspected(ticket: ticket, cache.administration.look(key)), to: node)
             scheduleTurn()
-        case .lineInspected(let ticket, let inspection): cache.inspections.note(inspection, ticket, from: node)?.end()
+        case .lineInspected(let ticket, let inspection): cache.administration.note(inspection, ticket, from: node)
         case .flushLines(let ticket, let milliseconds): flushLines(ticket, milliseconds, for: node)
-        case .linesFlushed(let ticket, let report): cache.flushes.note(report, ticket, from: node)?.end()
+        case .linesFlushed(let ticket, let report): cache.administration.note(report, ticket, from: node)
         case .question(let ticket, let payload): upkeep?.answerQuestion(payload, ticket: ticket, from: node)
         case .answer(let ticket, let payload): upkeep?.questions.finish(ticket, with: payload)
         case .scripts(let message): context.onScripts(message, node)
@@ -96,7 +96,7 @@ extension ShardLoop {
             self.scheduleTurn()
         }
         let limit = min(.milliseconds(milliseconds), router.configuration.requestTimeout)
-        cache.flushOwn(within: limit, answer)
+        cache.administration.flushOwn(within: limit, answer)
     }
 
     func accept(_ request: RoutedRequest, from node: NodeID) {

@@ -222,7 +222,7 @@ extension ShardLoop {
             for member in map.nodes where member.id != context.node {
                 enqueue(.cacheView(view), to: member.id)
             }
-            context.loops[0].post(.perform { $0.cache.learn(view) })
+            context.loops[0].post(.perform { $0.cache.lease.learn(view) })
         }
     }
 

@@ -177,7 +177,7 @@ package final class ShardLoop: @unchecked Sendable {
         guard paused else { return now }
         context.pauses.wrappingAdd(1, ordering: .sequentiallyConsistent)
         for case .some(let replica) in hosted { step(replica.shard, .paused) }
-        cache.giveUpLease()
+        cache.lease.giveUp()
         return now
     }
 

@@ -143,7 +143,7 @@ extension ShardLoop {
         step(shard, .declineLeadership(context.isDrained.load(ordering: .relaxed)))
         step(shard, .hindered(context.vitals.reluctance))
         // The home of the shard's lines needs the node's lease as soon as it leads.
-        context.loops[0].post(.perform { $0.cache.announceLease($0.clock.now()) })
+        context.loops[0].post(.perform { $0.cache.lease.announce($0.clock.now()) })
         log.info("a copy begins", metadata: ["shard": "\(shard.rawValue)", "number": "\(record.number)"])
     }
 

@@ -12,12 +12,12 @@ import SynclineStorage
 extension NodeUpkeep {
     /// The node that this one names as a Sentinel.
     package var namedNode: NodeID? {
-        loop.cache.keeper.flatMap { failover.named(in: $0.view, serves: servesCache) }
+        loop.cache.lease.keeper.flatMap { failover.named(in: $0.view, serves: servesCache) }
     }
 
     /// Runs ten times a second, and whenever the lease or the view changes.
     func watchFailover(_ now: Instant) {
-        guard let keeper = loop.cache.keeper else { return }
+        guard let keeper = loop.cache.lease.keeper else { return }
         let isLeaving = context.isDrained.load(ordering: .relaxed) || context.vitals.reluctance == .unable
         if context.failover.takeRequest() { failover.deposeNamed(now: now) }
         let own = keeper.own(now: now)

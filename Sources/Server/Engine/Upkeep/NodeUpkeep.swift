@@ -63,7 +63,7 @@ package final class NodeUpkeep {
         for (peer, pulse) in links.tick(state, now: now) { loop.enqueue(.pulse(pulse), to: peer) }
         askForEchoes(now)
         context.vitals.isLoaded = links.isLoaded(now: now)
-        let hasLease = loop.cache.keeper?.own(now: now) != nil
+        let hasLease = loop.cache.lease.keeper?.own(now: now) != nil
         service.note(served: links.served, hasLease: hasLease, now: now)
     }
 

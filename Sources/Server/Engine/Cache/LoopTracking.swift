@@ -4,9 +4,28 @@ import SynclineCacheCore
 import SynclinePorts
 import SynclinePrimitives
 
-/// The copies that clients keep. Those who track keys hear of this node's lines, and those who follow prefixes hear
-/// what the homes report.
-extension LoopCache {
+/// The copies that one loop's clients keep. Those who track keys hear of this node's lines, and those who follow
+/// prefixes hear what the homes report.
+///
+/// 1. The node's count of trackers includes all of this loop's, since no news is spread while it is zero.
+/// 2. A tracker is called only on its own loop, so news of a line goes to every loop.
+/// 3. One that follows prefixes is told that it is ready only when the homes of all shards have confirmed them.
+final class LoopTracking {
+    private unowned let loop: ShardLoop
+    private let cache: NodeCache
+    private var table: TrackerTable
+    /// Those who wait until the homes report the changes under their prefixes.
+    private var subscribing: [(tracker: any CacheTracker, ready: () -> Void)] = []
+
+    init(loop: ShardLoop) {
+        self.loop = loop
+        cache = loop.context.cache
+        table = TrackerTable(slots: cache.stripes.count)
+    }
+
+    /// Drops the closures that hold the loop.
+    func dismantle() { subscribing = [] }
+
     func track(_ key: CacheKey, _ tracker: any CacheTracker) { counted { $0.track(key, tracker) } }
 
     func track(prefixes: [[UInt8]], _ tracker: any CacheTracker, ready: @escaping () -> Void) {
@@ -17,38 +36,40 @@ extension LoopCache {
     }
 
     func untrack(_ tracker: any CacheTracker) {
-        let before = tracking.prefixes.count
+        let before = table.prefixes.count
         counted { $0.untrack(tracker) }
         subscribing.removeAll { $0.tracker === tracker }
-        if tracking.prefixes.count < before { subscribe() }
+        if table.prefixes.count < before { subscribe() }
     }
 
     private func counted(_ change: (inout TrackerTable) -> Void) {
-        let before = tracking.trackerCount
-        change(&tracking)
-        cache.trackers.wrappingAdd(tracking.trackerCount - before, ordering: .relaxed)
+        let before = table.trackerCount
+        change(&table)
+        let total = cache.trackers.wrappingAdd(table.trackerCount - before, ordering: .relaxed).newValue
+        invariant(total >= table.trackerCount, "the node counts fewer trackers than one of its loops has")
     }
 
     private func subscribe() {
         let (own, number, stripes) = (
-            PrefixSubscription.covering(tracking.prefixes.map(\.prefix)), loop.index, cache.stripes
+            PrefixSubscription.covering(table.prefixes.map(\.prefix)), loop.index, cache.stripes
         )
         cache.followed.withLock { followed in
             followed[number] = own
             let all = PrefixSubscription.covering(followed.values.flatMap { $0 })
             for stripe in stripes { stripe.requestor.withLock { $0.subscriber.want(all, withCauses: true) } }
         }
-        restsUntil = .zero
+        loop.cache.wakeRequestors()
     }
 
     func answerSubscribers() {
+        guard !subscribing.isEmpty else { return }
         let isReady = cache.stripes.allSatisfy { stripe in stripe.requestor.withLock { $0.subscriber.isConfirmed } }
         if isReady { for waiter in exchange(&subscribing, with: []) { waiter.ready() } }
     }
 
     func tellOfWrite(_ key: CacheKey) { tellTrackers([.key(key), .change(ChangedKey(key))]) }
 
-    func tellTrackers(_ effects: RequestorEffects, of stripe: CacheStripe) {
+    func tell(_ effects: RequestorEffects, of stripe: CacheStripe) {
         var news: [TrackerTable.Departure] =
             effects.isCleared ? [.shard(stripe.shard, keepsFeed: !effects.hasNewFeed)] : []
         if effects.hasMissedChanges { news.append(.unknownChanges) }
@@ -62,13 +83,13 @@ extension LoopCache {
 
     private func tellTrackers(_ news: [TrackerTable.Departure]) {
         for other in loop.context.loops where other !== loop {
-            other.post(.perform { for departure in news { $0.cache.tellOwnTrackers(departure) } })
+            other.post(.perform { for departure in news { $0.cache.tracking.tellOwnTrackers(departure) } })
         }
         for departure in news { tellOwnTrackers(departure) }
     }
 
     func tellOwnTrackers(_ departure: TrackerTable.Departure) {
-        for (tracker, keys) in tracking.take(departure, slotsOf: routes.slots(seenAt:)) {
+        for (tracker, keys) in table.take(departure, slotsOf: loop.cache.routes.slots(seenAt:)) {
             switch (departure, keys) {
             case (.change(let change), _): tracker.note(change)
             case (.lateChanges, _), (.shard(_, keepsFeed: true), nil): tracker.noteLateChanges()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
-package import SynclineCacheCore
+import SynclineCacheCore
 import SynclinePlacementCore
 package import SynclinePrimitives
 import SynclineReplica
@@ -14,7 +14,7 @@ extension NodeContext {
     package func leaveCache(within limit: Interval) async {
         await endTransactions(within: limit)
         guard map.nodes.count > 1, let first = loops.first,
-            let member = try? await first.loop.submit({ first.cache.retire() }).get()
+            let member = try? await first.loop.submit({ first.cache.lease.retire() }).get()
         else { return }
         // Every loop has heard of it, and answers nobody as a home any more.
         for loop in loops.dropFirst() { try? await loop.loop.submit {}.get() }
@@ -30,25 +30,10 @@ extension NodeContext {
         let deadline = clock.now() + limit
         for loop in loops {
             while clock.now() < deadline,
-                (try? await loop.loop.submit({ loop.cache.coordinator.isIdle }).get()) == false
+                (try? await loop.loop.submit({ loop.cache.transactions.coordinator.isIdle }).get()) == false
             {
                 try? await Task.sleep(for: .milliseconds(5))
             }
         }
-    }
-}
-
-extension LoopCache {
-    /// Ends the node's lease for good.
-    /// - Returns: whose lease it was; nil: there was none.
-    package func retire() -> CacheMember? {
-        let now = loop.leaseTime()
-        // Without a lease the keeper must end too: it would get one later, and that would keep the node in the map.
-        let member = keeper?.own(now: now)
-        endHits()
-        keeper?.giveUp()
-        announceLease(now)
-        keeper = nil
-        return member
     }
 }

@@ -4,16 +4,33 @@ import SynclineCacheCore
 import SynclinePrimitives
 import SynclineStorage
 
-/// Writes of the mode `local`: in the owner's line already, and answered when the node's disk has them.
-extension LoopCache {
+/// One loop's writes of the mode `local`, which are in the owner's line already and wait for the node's disk.
+///
+/// Each is answered once. It is confirmed only when the journal has it or, if the disk is full, the log. Otherwise its
+/// outcome is unknown, at its deadline at the latest.
+final class LoopJournal {
     /// A write that the disk had no room for. The log will have it shortly, as all that stands in lines alone.
-    struct Unjournalled {
+    private struct Unjournalled {
         var version: CacheVersion
         var token: UInt64
         var result: CacheCallResult
     }
 
-    func journal(_ writes: [JournalledWrite], of stripe: CacheStripe) {
+    private unowned let loop: ShardLoop
+    private let cache: NodeCache
+    private let clock: NodeClock
+    /// Writes that wait for this node's disk, and until when.
+    private var unanswered: [UInt64: Instant] = [:]
+    /// Those of them that wait for the log, since the disk has no room.
+    private var unjournalled: [CacheKey: [Unjournalled]] = [:]
+
+    init(loop: ShardLoop) {
+        self.loop = loop
+        cache = loop.context.cache
+        clock = loop.clock
+    }
+
+    func write(_ writes: [JournalledWrite], of stripe: CacheStripe) {
         for write in writes { unanswered[write.token] = write.deadline }
         cache.journal.write(writes, of: stripe, for: loop)
         #if PLANTED_BUGS
@@ -41,7 +58,7 @@ extension LoopCache {
         }
         guard segment == nil else { return }
         cache.journal.wasFull()
-        step(stripe) { $0.flush(now: clock.now(), olderThan: .zero, into: &$1) }
+        loop.cache.step(stripe) { $0.flush(now: clock.now(), olderThan: .zero, into: &$1) }
     }
 
     func settle(_ settled: [(key: CacheKey, version: CacheVersion, isStored: Bool)]) {
@@ -59,18 +76,18 @@ extension LoopCache {
 
     private func answer(_ token: UInt64, _ result: CacheCallResult) {
         guard unanswered.removeValue(forKey: token) != nil else { return }
-        callers.remove(token)?(result)
+        loop.cache.resumeCaller(token, result)
     }
 
     /// Due on each tick of the loop.
-    func tickJournal(_ now: Instant) {
+    func tick(_ now: Instant) {
         if !unanswered.isEmpty {
             let reason = "the node's disk did not confirm the write in time"
             for token in unanswered.filter({ $0.value <= now }).keys.sorted() {
                 answer(token, .failed(.unknown(reason: reason)))
             }
         }
-        if cache.journal.wantsFlush { flushOwnStripes() }
+        if cache.journal.wantsFlush { loop.cache.flushOwnStripes() }
         if loop.index == 0 { cache.journal.removeUnneeded() }
     }
 }
