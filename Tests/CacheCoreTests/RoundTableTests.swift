@@ -12,14 +12,14 @@ private func ticket(
     _ keys: [CacheKey] = [hot],
     size: Int = 1,
     timeout: UInt64 = 800,
-    needsValues: Bool = true
+    kind: RoundTicket.Kind = .needsValues
 ) -> RoundTicket {
     RoundTicket(
         member: UInt64(member),
         keys: keys,
         size: size,
         timeout: .milliseconds(timeout),
-        needsValues: needsValues
+        kind: kind
     )
 }
 
@@ -75,10 +75,10 @@ struct RoundTableTests {
         #expect(large == .alone && rounds == [[1, 2], [3]])
     }
 
-    @Test("members agree in their timeout and in their need of values, and the longest wait decides")
+    @Test("members agree in their timeout and in their kind, and the longest wait decides")
     func kinds() {
         var table = RoundTable(waiting: [
-            ticket(1, needsValues: false), ticket(2), ticket(3, timeout: 5), ticket(4, needsValues: false), ticket(5),
+            ticket(1, kind: .forwarded), ticket(2), ticket(3, timeout: 5), ticket(4, kind: .forwarded), ticket(5),
         ])
         let rounds = table.rounds()
         #expect(rounds == [[1, 4], [2, 5], [3]])

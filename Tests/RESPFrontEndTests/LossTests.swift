@@ -53,7 +53,7 @@ struct LossTests {
         let before = try other.say(contents)
         world.cache.holds = true
         try worker.say(pop)
-        while try !#require(world.cache.held.first).text.hasPrefix("write") { world.cache.complete() }
+        while try !#require(world.cache.held.first).text.contains(/^(write|commit)/) { world.cache.complete() }
         world.cache.holds = false
         #expect(try other.say(contents) != before)
         try worker.close()

@@ -383,6 +383,37 @@ struct RoundTests {
         #expect(first.cache.calls == ["commit a", "commit a b"])
     }
 
+    @Test(
+        "a pop of several keys takes from the first that has a member at its commit",
+        arguments: ["LMPOP 2 urgent jobs LEFT", "BLPOP urgent jobs 0"]
+    )
+    func popOfSeveralKeys(pop: String) throws {
+        let talk = try CacheTalk()
+        let producer = try CacheTalk(talk.world)
+        try producer.say("RPUSH jobs ordinary")
+        talk.cache.holds = true
+        try talk.say(pop)
+        while try #require(talk.cache.held.first).text != "hold urgent jobs" { talk.cache.complete() }
+        try producer.say("RPUSH urgent first")
+        talk.cache.completeAll()
+        let answer = try talk.heard()
+        #expect(answer.contains("/urgent/") && answer.hasSuffix("/first/"))
+    }
+
+    @Test("what pops of several keys have taken is put back in its order if their commit is answered too late")
+    func latePops() throws {
+        let talk = try CacheTalk()
+        try talk.say("RPUSH jobs 1 2 3")
+        talk.cache.holds = true
+        talk.cache.arePopsLate = true
+        let talks = try [talk, CacheTalk(talk.world)]
+        for one in talks { try one.say("LMPOP 2 urgent jobs LEFT") }
+        talk.cache.completeAll()
+        #expect(try heard(talks).allSatisfy { $0.hasPrefix("-UNKNOWN") } && talk.cache.commits.count == 1)
+        talk.cache.holds = false
+        #expect(try talk.say("LRANGE jobs 0 -1") == "*3/$1/1/$1/2/$1/3/")
+    }
+
     @Test("nobody waits for long behind a script that has not ended")
     func endless() throws {
         let talk = try CacheTalk()

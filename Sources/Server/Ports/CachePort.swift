@@ -49,7 +49,8 @@ package protocol CachePort: AnyObject {
     /// Returns what a pop has taken for a client that does not get it, however long its shard takes.
     func putBack(_ popped: PoppedMembers)
 
-    /// Carries out all steps or none. `options.lock` is not looked at.
+    /// Carries out all steps or none. `options.lock` is not looked at. If it has pops and its outcome is `unknown`,
+    /// `completion` is called a second time when that outcome has been found out.
     /// - Parameter hold: the transaction goes through it and ends it, whatever the result.
     func commit(
         _ commit: CacheTransaction,

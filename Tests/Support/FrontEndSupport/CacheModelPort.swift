@@ -68,6 +68,7 @@ final class CacheModelPort: CachePort {
     var commitRefusal: TransactionRefusal?
     var commitFailure: CacheFailure?
     var holdFailure: CacheFailure?
+    var arePopsLate = false
     /// Other clients do this just before each commit.
     var beforeCommit: () -> Void = {}
     /// Returns what the sender of a batch is told, in its order. Without it there are no batches.
@@ -226,6 +227,7 @@ final class CacheModelPort: CachePort {
         commits.append(commit)
         if let hold { openHolds.remove(hold) }
         let result = carryOut(commit)
+        if commit.hasPops, arePopsLate { deliver("timeout") { completion(.failed(.unknown(reason: "it is late"))) } }
         deliver(Self.text("commit", commit.steps.map(\.key))) { completion(result) }
     }
 

@@ -18,20 +18,28 @@ package enum RoundLimits {
 
 /// What a `RoundTable` knows of a transaction.
 package struct RoundTicket: Sendable {
+    package enum Kind: Sendable {
+        /// The homes can answer its operations, so nothing is read for it.
+        case forwarded
+        case needsValues
+        /// Its commit is followed to its outcome, however late that comes.
+        case pops
+    }
+
     package let member: UInt64
     package let keys: [CacheKey]
     /// The number of its keys or of its requests, whichever is greater.
     let size: Int
     /// The members of a round agree in these two, so that none waits longer or reads more than it would alone.
     let timeout: Interval
-    let needsValues: Bool
+    let kind: Kind
 
-    package init(member: UInt64, keys: [CacheKey], size: Int, timeout: Interval, needsValues: Bool) {
+    package init(member: UInt64, keys: [CacheKey], size: Int, timeout: Interval, kind: Kind) {
         self.member = member
         self.keys = keys
         self.size = size
         self.timeout = timeout
-        self.needsValues = needsValues
+        self.kind = kind
     }
 }
 
@@ -106,7 +114,7 @@ package struct RoundTable: Sendable {
         for place in 0..<end {
             let ticket = queue.waiting[place]
             if queue.room.members > 0, ticket.size <= queue.room.size, ticket.timeout == queue.first.timeout,
-                ticket.needsValues == queue.first.needsValues, mayJoin(ticket)
+                ticket.kind == queue.first.kind, mayJoin(ticket)
             {
                 add(ticket, to: &queue, number)
                 members.append(ticket.member)

@@ -85,7 +85,7 @@ package struct TransactionCoordinator: Sendable {
                 job = TransactionJob(number: lent.number, token: token, deadline: deadline, layout: layout, now: now)
                 (job.phase, job.round, job.id, job.held) = (.lent, lent.round, lent.id, lent.held)
             }
-            if let patience = commit.patience, commit.steps.count > 1 { job.deadline = min(deadline, now + patience) }
+            if let patience = commit.patience { job.deadline = min(deadline, now + patience) }
             refusal = commit.validate()
             job.isLarge = !commit.fitsEntries(of: configuration.entry, in: layout)
             (job.goal, job.keys) = (.commit(durability), commit.steps.map(\.key))

@@ -15,6 +15,8 @@ package struct CacheTransaction: Sendable, Equatable {
     package var freedBytes = 0
     /// Whether its hold began after all its callers had asked, so that time may stand still for the held keys.
     package var defersExpiry = false
+    /// Whether its outcome is still asked for after `unknown`, so that what its pops have taken can be put back.
+    package var hasPops: Bool = false
 
     package init(_ steps: [TransactionStep]) { self.steps = steps }
 

@@ -14,6 +14,29 @@ extension LoopCache {
     private static let restorationTimeout = Interval.milliseconds(RequestTable.originLifetime / 2)
     private static let restorationPause = TimeAmount.milliseconds(200)
 
+    /// Answers `unknown` when the time is up, but goes on asking for the decision, which is then a second answer.
+    func commitPops(
+        _ pops: CacheTransaction,
+        through hold: TransactionHold?,
+        _ options: CacheWriteOptions,
+        completion: @escaping (CacheTransactionResult) -> Void
+    ) {
+        let timeout = options.timeout ?? loop.router.configuration.requestTimeout
+        var followed = pops
+        followed.hasPops = false
+        // What fails before the decision is known to have done nothing, and has to say so before the timer does.
+        followed.patience = pops.patience ?? timeout / 2
+        let timer = loop.loop.assumeIsolated().scheduleTask(in: .nanoseconds(Int64(clamping: timeout.nanoseconds))) {
+            completion(.failed(.unknown(reason: "the shards did not answer in time")))
+        }
+        cache.committingPops.add(1, ordering: .relaxed)
+        commit(followed, through: hold, CacheWriteOptions(timeout: Self.restorationTimeout)) { [cache] result in
+            timer.cancel()
+            completion(result)
+            cache.committingPops.subtract(1, ordering: .relaxed)
+        }
+    }
+
     func putBack(_ popped: PoppedMembers) {
         cache.restorations.add(1, ordering: .relaxed)
         restore(popped.key, by: popped.restorations[...])
@@ -39,7 +62,11 @@ extension LoopCache {
 }
 
 extension NodeContext {
-    package var hasOpenPops: Bool { cache.stripes.contains { $0.requestor.withLock { $0.hasOpenPops } } }
+    package var hasOpenPops: Bool {
+        cache.committingPops.load(ordering: .relaxed) > 0
+            || cache.stripes.contains { $0.requestor.withLock { $0.hasOpenPops } }
+    }
+
     package var isPuttingBack: Bool { cache.restorations.load(ordering: .relaxed) > 0 }
 
     /// Waits until what the closed connections have popped is back, and returns whether it is.

@@ -30,6 +30,7 @@ extension LoopCache {
             step.operations.contains { $0.isOfCollection }
                 ? .replicated : cache.durability(options.durability, of: step.key)
         }
+        guard !commit.hasPops else { return commitPops(commit, through: hold, options, completion: completion) }
         let deadline = deadline(after: options.timeout)
         counts.writes += UInt64(commit.steps.count(where: \.isWrite))
         transactions.begin(.commit(commit, durability ?? .replicated, through: hold), deadline) { result in

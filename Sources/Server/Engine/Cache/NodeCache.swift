@@ -33,6 +33,8 @@ package final class NodeCache: Sendable {
     let followed = Mutex(OrderedMap<Int, [[UInt8]]>())
     /// The number of pops whose members are on their way back.
     let restorations = Atomic(0)
+    /// The number of transactions with pops whose outcome is not known yet.
+    let committingPops = Atomic<Int>(0)
     private let isClosing = Atomic<Bool>(false)
     let leaseLosses = Atomic<UInt64>(0)
 

@@ -63,9 +63,7 @@ final class LeaderAttempt: Batch {
             let result = attempt.result(of: ending)
             guard exchange(&hasEnded, with: true) else { return completion(result) }
             guard case .transacted(let done) = result else { return }
-            for place in body.transaction.lonePops.reversed() where place < done.results.count {
-                if let popped = done.requests[place].popped(in: done.results[place]) { service.port.putBack(popped) }
-            }
+            for popped in body.transaction.popped(in: done.results) { service.port.putBack(popped) }
         }
     }
 

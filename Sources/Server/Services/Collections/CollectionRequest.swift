@@ -103,10 +103,7 @@ extension CacheService {
         completion: @escaping (CacheResult) -> Void
     ) {
         if case .popFirst(let pop) = request.program {
-            return popAtLeader(of: request.keys, by: pop, for: host) { [self] result in
-                if let result { return completion(result) }
-                popFirst(of: request.keys, by: pop, for: host, began: loop.now, completion: completion)
-            }
+            return popFirst(of: request.keys, by: pop, for: host, completion: completion)
         }
         if request.keys.count == 1, case .each(let operations) = request.program, operations[0].isWrite {
             return write(request.keys[0], .collection(operations[0]), CacheWriteOptions()) { written in
@@ -177,51 +174,24 @@ extension CacheService {
         }
     }
 
-    /// Chooses among several keys and pops in one step. `completion` gets nil if no leader has done so.
-    func popAtLeader(
+    /// Chooses among the keys and pops in one step.
+    func popFirst(
         of keys: [CacheKey],
         by pop: CollectionOperation,
         for host: ScriptHost?,
-        completion: @escaping (CacheResult?) -> Void
+        completion: @escaping (CacheResult) -> Void
     ) {
-        guard keys.count > 1 else { return completion(nil) }
+        guard keys.count > 1 else {
+            return self.pop(pop, from: keys[0], for: host) { result in
+                guard case .written(.collection(let answer, _), _) = result else { return completion(result) }
+                completion(.collected([answer], keys: keys))
+            }
+        }
         let request = CollectionRequest(keys: keys, program: .popFirst(pop))
         var transaction = RequestTransaction(requests: [.collections(request)])
         transaction.lonePops = [0]
         run(transaction, host, isUse: true) { result in
-            switch result {
-            case .transacted(let done): completion(done.results[0])
-            case .failed(.notRunByLeader): completion(nil)
-            default: completion(result)
-            }
-        }
-    }
-
-    /// Chooses the key first, because only a batch and a write of one key can be followed to their outcome.
-    private func popFirst(
-        of keys: [CacheKey],
-        by pop: CollectionOperation,
-        for host: ScriptHost?,
-        began: NIODeadline,
-        completion: @escaping (CacheResult) -> Void
-    ) {
-        func take(from key: CacheKey) {
-            self.pop(pop, from: key, for: host) { [self] result in
-                guard case .written(.collection(let answer, _), _) = result else { return completion(result) }
-                guard answer == .nothing, keys.count > 1 else { return completion(.collected([answer], keys: [key])) }
-                guard Instant(loop.now) < Instant(began) + timeout else {
-                    return completion(.failed(.busy("other pops of these keys kept coming first")))
-                }
-                turns.take { self.popFirst(of: keys, by: pop, for: host, began: began, completion: completion) }
-            }
-        }
-        guard keys.count > 1 else { return take(from: keys[0]) }
-        perform(.readMany(keys), keepsValues: false, isLookup: false) { result in
-            guard case .reads(let reads) = result else { return completion(result) }
-            guard let first = reads.firstIndex(where: { $0.value != nil }) else {
-                return completion(.collected([], keys: []))
-            }
-            take(from: keys[first])
+            if case .transacted(let done) = result { completion(done.results[0]) } else { completion(result) }
         }
     }
 }

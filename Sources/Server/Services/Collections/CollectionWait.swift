@@ -145,9 +145,9 @@ package final class CollectionWait {
                 sleep()
             }
         }
+        guard position > 0 else { return take(by: pop, at: position) }
         // An earlier key may have got a member since it was looked at.
-        service.popAtLeader(of: Array(keys[...position]), by: pop, for: host) { [self] result in
-            guard let result else { return take(by: pop, at: position) }
+        service.popFirst(of: Array(keys[...position]), by: pop, for: host) { [self] result in
             guard case .collected(let answers, let tried) = result else { return end(result) }
             switch answers.last {
             case .refused: take(by: pop, at: position)

@@ -17,14 +17,19 @@ package struct RequestTransaction: Sendable, Equatable {
     /// If it stands for several commands of a pipeline, the number of requests up to the end of each. The leader may
     /// then carry out only the first of those commands, and the result has only their requests.
     package var commandEnds: [Int] = []
-    /// The places of the pipeline's pops outside MULTI. What they take is put back if its outcome comes too late.
-    /// Only a batch can be followed that far, so the transaction is refused if no leader runs it.
+    /// The places of its pops outside MULTI. What they take is put back if its outcome comes too late. A pipeline with
+    /// such pops is refused if no leader runs it, because its other writes must not be sent again for so long.
     package var lonePops: [Int] = []
     /// The part of the node's budget that its queued commands keep until it is answered.
     package var keptBytes = 0
 
     var hasScripts: Bool { requests.contains { if case .script = $0 { true } else { false } } }
     var hasListings: Bool { requests.contains(where: \.isListing) }
+
+    /// Returns what its lone pops have taken, the last first.
+    func popped(in results: [CacheResult]) -> [PoppedMembers] {
+        lonePops.reversed().compactMap { $0 < results.count ? requests[$0].popped(in: results[$0]) : nil }
+    }
 
     package init(checks: [CacheCheck] = [], requests: [CacheRequest]) {
         self.checks = checks

@@ -37,6 +37,7 @@ final class Round {
     /// The body's progress at the last pause, and the requests that had ended by then.
     private var progress: Int
     private var endedRequests = 0
+    private var hasEnded = false
 
     init(_ runs: [TransactionRun], in queue: Rounds.Queue?) {
         members = RoundMembers(runs)
@@ -375,11 +376,17 @@ final class Round {
         if run.attempts == 1, !steps.contains(where: \.isWrite) { runner.release() }
         var transaction = CacheTransaction(steps)
         transaction.defersExpiry = runner.isHolding && !members.hasLatecomers
-        if !members.allWant(keys: steps.count) { transaction.patience = members.patience }
+        if steps.count > 1, !members.allWant(keys: steps.count) { transaction.patience = members.patience }
         for place in steps.indices where PlantedServiceBug.peekIsNoCondition.isPlanted && runner.hasPeeked {
             transaction.steps[place].condition = .always
         }
+        let popped = body.transaction.lonePops.isEmpty ? [] : members.popped
+        transaction.hasPops = !popped.isEmpty
         runner.commit(transaction, timeout: members.commitTime) { [self] result in
+            guard !hasEnded else {
+                if case .committed = result { popped.forEach(service.port.putBack) }
+                return
+            }
             if body.hasPaused { run.extendDeadline() }
             switch result {
             case .committed(let outcomes): next(outcomes)
@@ -447,6 +454,7 @@ final class Round {
 
     private func end(_ result: CacheResult) {
         defer { leaveQueue() }
+        hasEnded = true
         runner.release()
         let runs = members.takeAll()
         for member in runs { member.body.endScript() }

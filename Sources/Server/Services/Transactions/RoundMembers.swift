@@ -126,6 +126,11 @@ struct RoundMembers {
 
     // MARK: Ending
 
+    /// What the members' lone pops take, the last first.
+    var popped: [PoppedMembers] {
+        kept.reversed().flatMap { $0.run.body.transaction.popped(in: $0.run.body.results) }
+    }
+
     /// Returns all that have no answer yet. Their next attempt holds the keys that they have used in this one.
     mutating func takeAll() -> [TransactionRun] {
         for member in kept where areSeveral { member.run.usedKeys = member.keys }

@@ -186,7 +186,9 @@ final class TransactionRun {
 
     /// - Parameter mayMove: Whether it goes on at another loop if that has the rounds of its keys.
     private func runAtOwnNode(mayMove: Bool) {
-        guard body.transaction.lonePops.isEmpty else { return answer(.failed(.notRunByLeader)) }
+        guard body.transaction.lonePops.isEmpty || body.transaction.commandEnds.isEmpty else {
+            return answer(.failed(.notRunByLeader))
+        }
         // A hold brings the versions of absent keys from their homes, as a batch does.
         if !body.hasMetChecks, !body.transaction.checks.isEmpty { body.meetChecks(onLinesOf: service.port) }
         survey(
@@ -269,7 +271,7 @@ final class TransactionRun {
             keys: waitsForRedis ? knownKeys.filter(service.port.waitsForRedis) : knownKeys,
             size: max(knownKeys.count, body.transaction.requests.count),
             timeout: service.timeout,
-            needsValues: !body.plan.isForwarded
+            kind: body.plan.isForwarded ? .forwarded : body.transaction.lonePops.isEmpty ? .needsValues : .pops
         )
     }
 
