@@ -75,6 +75,8 @@ package final class RESPServices: CommandContext {
         return ServerInfo.info(ServerInfo.sections(sections, for: login), facts, nil, keys: [])
     }
 
+    var cacheRefusal: String { (configuration.filter.refusal(.cache) ?? .unanswered).line }
+
     func node(as accessContext: AccessContext) -> NodeCaller { administration.caller(accessContext) }
 }
 

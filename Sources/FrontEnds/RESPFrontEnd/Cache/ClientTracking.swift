@@ -24,17 +24,6 @@ final class TrackingBudget: Sendable {
     var count: Int { used.load(ordering: .relaxed) }
 }
 
-/// What a connection has asked for by `CLIENT TRACKING ON`.
-struct TrackingTerms: Equatable {
-    var isBroadcast = false
-    var isOptIn = false
-    var isOptOut = false
-    var isNoLoop = false
-    /// The connection that is told instead; zero: this one.
-    var redirect: UInt64 = 0
-    var prefixes: [[UInt8]] = []
-}
-
 /// A connection's tracking of the keys that its client keeps copies of: which reads count, what is to be told when, and
 /// which changes are its own.
 struct ClientTracking {

@@ -2,6 +2,8 @@
 import NIOCore
 import SynclineCacheCore
 import SynclinePorts
+import SynclinePrimitives
+import SynclineRESP
 import SynclineRedisCommands
 import SynclineServices
 
@@ -9,33 +11,69 @@ import SynclineServices
 /// told when its copy is no longer vouched for.
 final class KeyTracker: CacheTracker {
     /// The connection, which releases this object when it ends its tracking.
-    private let connection: RESPConnectionHandler
+    private let connection: any PushTarget
+    private let registry: ClientRegistry
+    private let caller: Caller
     private let cache: CacheCaller
     private let budget: TrackingBudget
     private var tracking: ClientTracking
     private var hasEnded = false
     /// Whether the client may have copies, which it has not before its first `BCAST` is answered.
     private var hasBegun = false
-    /// The answer to a `BCAST` that waits for the homes, until the connection takes it.
-    var pendingAnswer: EventLoopFuture<String>?
 
-    init(_ connection: RESPConnectionHandler, _ cache: CacheCaller) {
-        (self.connection, self.cache, budget) = (connection, cache, connection.services.tracking)
+    init(_ connection: any PushTarget, _ services: RESPServices, _ caller: Caller) {
+        (self.connection, self.caller, cache) = (connection, caller, caller.cache)
+        (registry, budget) = (services.registry, services.tracking)
         tracking = ClientTracking(TrackingTerms())
     }
 
     var terms: TrackingTerms { tracking.terms }
-    var isRedirectBroken: Bool { tracking.isRedirectBroken }
-    /// Whether `CLIENT CACHING` has spoken of the next command.
-    var isCaching: Bool { tracking.caching?.slot == headNumber }
+    var redirect: Int { Int(terms.redirect) }
     /// Returns whether `CLIENT CACHING` has made the command in that slot an exception.
     func isSpecial(_ slot: UInt64) -> Bool { tracking.tracksReads(of: slot) != tracking.tracksReads(of: .max) }
 
     private var headNumber: UInt64 { connection.headNumber }
 
+    // MARK: CLIENT CACHING and TRACKINGINFO
+
+    static let cachingRefusal = RedisError(
+        "CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled"
+    )
+
     // The head of the queue has moved on from the command that calls these to the next.
-    func setCaching(_ isYes: Bool) { tracking.setCaching(isYes, slot: headNumber) }
     func keepCaching() { tracking.keepCaching(past: headNumber - 1) }
+
+    func changeCaching(_ word: String) throws(RedisError) {
+        guard terms.isOptIn || terms.isOptOut else { throw Self.cachingRefusal }
+        guard word == "YES" || word == "NO" else { throw .syntax }
+        let (isFitting, mode) = word == "YES" ? (terms.isOptIn, "OPTIN") : (terms.isOptOut, "OPTOUT")
+        guard isFitting else {
+            throw RedisError("CLIENT CACHING \(word) is only valid when tracking is enabled in \(mode) mode.")
+        }
+        tracking.setCaching(word == "YES", slot: headNumber)
+    }
+
+    static func describe(_ tracker: KeyTracker?, into writer: inout RESPWriter) {
+        var flags = [tracker == nil ? "off" : "on"]
+        if let tracker {
+            let (terms, isCaching) = (tracker.terms, tracker.tracking.caching?.slot == tracker.headNumber)
+            if terms.isBroadcast { flags.append("bcast") }
+            if terms.isOptIn { flags += ["optin"] + (isCaching ? ["caching-yes"] : []) }
+            if terms.isOptOut { flags += ["optout"] + (isCaching ? ["caching-no"] : []) }
+            if terms.isNoLoop { flags.append("noloop") }
+            if tracker.tracking.isRedirectBroken { flags.append("broken_redirect") }
+        }
+        writer.map(3)
+        writer.bulk("flags")
+        writer.set(flags.count)
+        for flag in flags { writer.bulk(flag) }
+        writer.bulk("redirect")
+        writer.integer(tracker?.redirect ?? -1)
+        writer.bulk("prefixes")
+        let prefixes = tracker?.terms.prefixes ?? []
+        writer.array(prefixes.count)
+        for prefix in prefixes { writer.bulk(prefix) }
+    }
 
     // MARK: Reads and writes of this connection
 
@@ -163,7 +201,7 @@ final class KeyTracker: CacheTracker {
     private func announce(_ key: CacheKey?) {
         if let key, let slot = tracking.waitForOwnWrite(key, written: headNumber) {
             // That reply may be held up by others before it, and the client would use its old copy meanwhile.
-            connection.context?.eventLoop.assumeIsolated().scheduleTask(in: Self.longestWaitForOwnWrite) {
+            connection.eventLoop?.assumeIsolated().scheduleTask(in: Self.longestWaitForOwnWrite) {
                 if self.headNumber <= slot { self.tell(key) }
             }
         } else {
@@ -176,55 +214,91 @@ final class KeyTracker: CacheTracker {
 
     func tellDelayed() {
         for key in tracking.takeDelayed(written: headNumber) { tell(key) }
-        if connection.replies.isEmpty { tracking.allWritten() }
+        if connection.hasAnsweredAll { tracking.allWritten() }
     }
 
     private func tell(_ key: CacheKey?) {
-        guard !hasEnded, connection.takesPushes, !connection.tell(key, redirect: terms.redirect) else { return }
-        tracking.isRedirectBroken = true
+        guard !hasEnded, connection.takesPushes else { return }
+        let redirect = terms.redirect
+        if redirect == 0 {
+            if connection.version == .three { connection.push(invalidated: key) }
+        } else if let target = registry.entry(redirect) {
+            let event = ConnectionEvent.invalidated(key, principal: caller.login.name)
+            target.channel.pipeline.fireUserInboundEventTriggered(event)
+        } else {
+            tracking.isRedirectBroken = true
+            guard connection.version == .three else { return }
+            connection.push("invalidations") { writer in
+                writer.push(2)
+                writer.bulk("tracking-redir-broken")
+                writer.integer(redirect)
+            }
+        }
     }
 
     // MARK: On and off
 
-    /// Prefixes add to those that it has.
-    func change(to wanted: TrackingTerms) throws(RedisError) {
+    /// Prefixes add to those that it has. Returns a future if the answer has to wait for the homes.
+    func change(to wanted: TrackingTerms, in database: CacheDatabase) throws(RedisError) -> EventLoopFuture<String>? {
+        invariant(!hasEnded, "a tracker that has ended is turned on")
         var changed = wanted
+        var pending: EventLoopFuture<String>?
         if wanted.isBroadcast {
             // No prefix means every key, which is one that is empty.
             let new = (wanted.prefixes.isEmpty ? [[]] : wanted.prefixes).filter { !terms.prefixes.contains($0) }
             guard terms.prefixes.count + new.count <= RequestLimits.watches else {
                 throw RedisError(line: "LIMIT a connection may track \(RequestLimits.watches) prefixes")
             }
-            do { try follow(new) } catch { throw RedisError(line: error.line) }
+            do { pending = try follow(new, in: database) } catch { throw RedisError(line: error.line) }
             changed.prefixes = (terms.prefixes + new).sorted { $0.lexicographicallyPrecedes($1) }
         }
         (tracking.terms, tracking.isRedirectBroken) = (changed, false)
+        return pending
     }
 
     private static let longestWaitForHomes = TimeAmount.seconds(1)
 
     /// The command is answered when all homes report their changes. If one is late, the client is answered all the
     /// same, and told to drop its copies when that home has come.
-    private func follow(_ prefixes: [[UInt8]]) throws(Problem) {
-        guard !prefixes.isEmpty, let loop = connection.context?.eventLoop else { return }
+    private func follow(_ prefixes: [[UInt8]], in database: CacheDatabase) throws(Problem) -> EventLoopFuture<String>? {
+        guard !prefixes.isEmpty, let loop = connection.eventLoop else { return nil }
         var (isAnswered, promise): (Bool, EventLoopPromise<String>?) = (false, nil)
         func answer() {
             (isAnswered, hasBegun) = (true, true)
             promise.take()?.succeed("OK")
         }
-        try cache.track(prefixes: prefixes, in: connection.database, self) {
+        try cache.track(prefixes: prefixes, in: database, self) {
             if isAnswered { self.invalidateAll() } else { answer() }
         }
-        guard !isAnswered else { return }
+        guard !isAnswered else { return nil }
         promise = loop.makePromise()
-        pendingAnswer = promise?.futureResult
         loop.assumeIsolated().scheduleTask(in: Self.longestWaitForHomes) { answer() }
+        return promise?.futureResult
     }
 
     func end() {
         hasEnded = true
         cache.untrack(self)
         budget.giveBack(tracking.removeAllKeys())
+    }
+}
+
+extension PushTarget {
+    /// RESP2 has no pushes, so there it is a message on a channel of SUBSCRIBE.
+    func push(invalidated key: CacheKey?) {
+        push("invalidations") { writer in
+            if writer.version == .three {
+                writer.push(2)
+                writer.bulk("invalidate")
+            } else {
+                writer.array(3)
+                writer.bulk("message")
+                writer.bulk(Topic.invalidations)
+            }
+            guard let key else { return writer.null() }
+            writer.array(1)
+            writer.bulk(key.name)
+        }
     }
 }
 

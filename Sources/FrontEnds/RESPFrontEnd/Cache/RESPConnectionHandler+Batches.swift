@@ -70,7 +70,7 @@ extension RESPConnectionHandler {
         switch slot.state {
         case .answered: return true
         case .queued(let queued, let command, let request):
-            replies.store(check(slot.id, command, request, of: queued), for: number)
+            replies.store(queued.check(slot.id, command, request, as: caller, in: database), for: number)
             return true
         case .cache(let call, _):
             guard suitsBatch(call), cache?.mayPerform(call.request) == true else { return false }
@@ -80,8 +80,10 @@ extension RESPConnectionHandler {
             let needsBatch = isWrite || number < batches.rereadEnd
             return batch.add(.command(call, slot.id), in: number, bytes: slot.writtenBytes, needsBatch: needsBatch)
         case .exec(let queued?):
-            guard queued.suitsBatch, watched.checks.isEmpty, !watched.isBroken else { return false }
-            replies.setState(.planned(planAtOnce(queued, in: number), queued), of: number)
+            guard queued.suitsBatch, !transaction.isWatching else { return false }
+            let execution = Execution(of: queued, number: number, checks: [], database: database)
+            execution.planAtOnce(queued, at: services)
+            replies.setState(.planned(execution, queued), of: number)
             return add(number, to: &batch)
         case .planned(let execution, let queued):
             return execution.suitsBatch

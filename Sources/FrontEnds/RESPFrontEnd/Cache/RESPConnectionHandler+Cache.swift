@@ -43,7 +43,7 @@ extension RESPConnectionHandler {
             self.flights.end(request)
             let reply =
                 if case .watch(let keys) = request {
-                    self.remember(keys, result)
+                    self.transaction.watch(keys, result, from: self.budget)
                 } else {
                     SlotReply(shape.part?.extract(from: result) ?? result, shape, to: request)
                 }
@@ -58,7 +58,7 @@ extension RESPConnectionHandler {
         let wait = cache?.wait(request, as: table[id].name, by: host) { result in
             waiting.add(-1)
             self.flights.end(call.request)
-            if case .failed(let problem) = result, problem.isOutage { self.closing.hasFailedWait = true }
+            if case .failed(let problem) = result, problem.isOutage { self.failover.noteFailedWait() }
             self.answer(slot, SlotReply(result, call.shape, to: call.request))
         }
         guard let wait, replies.isInFlight(slot) else { return }
@@ -111,6 +111,15 @@ extension RESPConnectionHandler {
             self.tracker?.confirmReads(request, result, slot: slot, askedAt: askedAt)
             completion(result)
         }
+    }
+
+    var scriptHost: ScriptHost? {
+        if host == nil, let loop = context.map({ services.scripts.loop($0.eventLoop, budget) }) {
+            host = ScriptHost(services.scripts, loop: loop, accessContext: caller.accessContext, context: services)
+        }
+        // NOLOOP tells the connection's own changes by their versions.
+        host?.needsVersions = tracker?.terms.isNoLoop == true
+        return host
     }
 
     private func isUse(_ id: CommandID) -> Bool { isNoTouch ? id == .touch : !id.has(.look) }

@@ -137,16 +137,16 @@ extension RESPConnectionHandler {
     }
 
     var takesPlainCommands: Bool {
-        isPlainRead && !tap.isMonitored && !isConfined && transaction == nil && !replyMode.silences(replies.endNumber)
+        isPlainRead && !tap.isMonitored && !isConfined && !transaction.isOpen && !replyMode.silences(replies.endNumber)
     }
 
     private func drop(_ commands: Int, bytes: Int, last: CommandID) {
-        gate.meter?.spend(operations: commands, bytes: bytes)
+        gate.spend(operations: commands, bytes: bytes)
         if gate.isScreening { cache?.count(hits: commands) }
         input.parser.drop(bytes)
         input.stopClock()
         input.lastCommand = last
-        hasUsedKeys = true
+        failover.noteUseOfKeys()
     }
 
     // MARK: Several hits
@@ -193,7 +193,7 @@ extension RESPConnectionHandler {
         else { return false }
         let start = writer.buffer.writerIndex
         if case .error(let line) = reply { writeScriptError(line) } else { writer.write(reply) }
-        gate.meter?.spend(operations: calls)
+        gate.spend(operations: calls)
         tally.lookups.add(lookups)
         finishWithoutSlot(id, writtenFrom: start)
         return true

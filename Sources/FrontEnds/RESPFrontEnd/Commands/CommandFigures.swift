@@ -58,7 +58,7 @@ extension RESPConnectionHandler {
     /// Counts what a transaction has done beyond being one command.
     @inline(__always) func countWork(in result: CacheResult) {
         guard case .transacted(let done) = result else { return }
-        gate.meter?.spend(operations: done.calls)
+        gate.spend(operations: done.calls)
         tally.lookups.add(done.lookups)
     }
 }

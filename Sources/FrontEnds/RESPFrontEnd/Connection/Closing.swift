@@ -11,8 +11,6 @@ struct Closing {
     var isDue = false
     /// Whether nothing more is sent.
     private(set) var isMuted = false
-    /// Whether a blocking command has ended because its shard did not answer.
-    var hasFailedWait = false
     private var nextCheck: Scheduled<Void>?
     /// The timer that cuts off a client that does not close its side, from when the last answers are on their way.
     private var deadline: Scheduled<Void>?

@@ -2,6 +2,7 @@
 import NIOCore
 import SynclineCatalogue
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineServices
 
 extension RESPConnectionHandler {
@@ -35,6 +36,18 @@ extension RESPConnectionHandler {
             self.context?.writeAndFlush(self.wrapOutboundOut(last), promise: nil)
             self.context?.close(promise: nil)
         }
+    }
+
+    /// No later reply may take this one's place, even if closing has begun.
+    func closeUnanswered() {
+        replies.removeWaiting(from: 0)
+        close(afterError: nil)
+    }
+
+    func refuseWithoutLease(_ id: CommandID) {
+        let text = "this node has lost touch with its cluster; nothing was done, try another node"
+        refuse(id, with: .cache(.failed(Problem(.unavailable, text)), .plain))
+        closing.isDue = true
     }
 
     /// Waits for the last answer to a client that has gone, so that the members return in their order.
@@ -76,7 +89,7 @@ extension RESPConnectionHandler {
         }
         guard closing.lingers, !input.hasEnded else { return context.close(promise: nil) }
         // Nothing that the client still says counts, so its messages are free for others.
-        endSubscriptions()
+        pushes?.endSubscriptions()
         context.close(mode: .output).assumeIsolated().whenFailure { _ in self.context?.close(promise: nil) }
         if input.releaseRead() { context.read() }
     }

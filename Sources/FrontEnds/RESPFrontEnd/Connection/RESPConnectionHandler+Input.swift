@@ -15,8 +15,7 @@ extension RESPConnectionHandler {
     func takeCommands() {
         var hasMore = true
         var began: NIODeadline?
-        tap.isMonitored = commandFeed.isWanted
-        tap.stride = hotKeys.stride
+        tap.refresh()
         input.holdsReads = false
         while hasMore, !isClosing, !isPushingBack {
             do throws(RESPError) {
@@ -73,26 +72,22 @@ extension RESPConnectionHandler {
             let arguments = RESPArguments(bytes: bytes, slots: command.slots)
             let id: CommandID
             do throws(RedisError) {
-                id = try table.admit(arguments, from: transaction == nil ? .connection : .multi)
+                id = try table.admit(arguments, from: transaction.isOpen ? .multi : .connection)
             } catch {
                 let named = table.find(arguments[0]) ?? .ping
-                return named == .exec && transaction != nil ? refuseExec() : refuse(named, error.line)
+                return named == .exec && transaction.isOpen ? refuseExec() : refuse(named, error.line)
             }
             if let refusal = refusal(of: id) { return refuse(id, refusal) }
             window.arrivingBytes = command.keptBytes
-            if id.has(.ofLibraries) { hasUsedRedisFeatures = true }
-            if id.has(.needsLease) {
-                hasUsedKeys = true
-                if failover.isStranded { return refuseWithoutLease(id) }
-            }
+            guard failover.admit(id) else { return refuseWithoutLease(id) }
             if id.has(.pubsub), id == .subscribe || id == .psubscribe || id == .ssubscribe || id == .pubsub,
                 let opening = services.channels.opening,
                 let eventLoop
             {
                 return hold(command, until: opening.hop(to: eventLoop))
             }
-            if case let isSample = tap.draws(), isSample || tap.isMonitored {
-                show(id, command, arguments, isSample: isSample)
+            if case let isSample = tap.draws(), isSample || tap.isMonitored, let sender {
+                tap.show(id, command, arguments, from: sender, isSample: isSample)
             }
             do {
                 try accept(id, command, arguments)
@@ -109,15 +104,23 @@ extension RESPConnectionHandler {
                 + "PING / QUIT / RESET are allowed in this context"
         }
         if id.has(.cache) {
-            return cache == nil ? cacheRefusal : id.has(.collection) ? cache?.lackOfCollections?.line : nil
+            return cache == nil ? services.cacheRefusal : id.has(.collection) ? cache?.lackOfCollections?.line : nil
         }
         return servesAll ? nil : services.configuration.filter.refusal(ServiceSet(family: table[id].family))?.line
     }
 
-    var cacheRefusal: String { (services.configuration.filter.refusal(.cache) ?? .unanswered).line }
+    @inline(never) func sample(_ key: UnsafeRawBufferPointer) {
+        if let sender { tap.sample([CacheKey(key, in: database)], from: sender) }
+    }
+
+    private var sender: CommandTap.Sender? {
+        guard let entry, let now = eventLoop?.now else { return nil }
+        let database = transaction.selected ?? database
+        return CommandTap.Sender(entry: entry, principal: caller.login.name, database: database, now: now)
+    }
 
     private func accept(_ id: CommandID, _ command: RESPCommand, _ arguments: RESPArguments) throws {
-        if transaction != nil || !id.has([.cache, .own]), try acceptTransactional(id, command, arguments) { return }
+        if transaction.isOpen || !id.has([.cache, .own]), try acceptTransactional(id, command, arguments) { return }
         if id.has(.data) {
             if id == .mget, answerFromLines(arguments) { return }
             let call = try table[id].parse(arguments, in: database, context: services)
@@ -162,7 +165,7 @@ extension RESPConnectionHandler {
 
     private func acceptLocal(_ id: CommandID, _ command: RESPCommand) {
         input.lastCommand = id
-        if id == .select || id == .reset { selectionEnd = replies.endNumber + 1 }
+        if id == .select || id == .reset { selection.expectChange(before: replies.endNumber + 1) }
         guard replies.isEmpty else { return append(id, input.lastActivity, .local(command)) }
         replies.skip(1)
         startLocal(Slot(id: id, arrived: input.lastActivity, state: .inFlight(nil)), command)
@@ -189,11 +192,10 @@ extension RESPConnectionHandler {
         isAdvancing = wasAdvancing
     }
 
-    /// A transaction in which a command was refused is not carried out.
     func refuse(_ id: CommandID, _ line: String) { refuse(id, with: .error(line)) }
 
     func refuse(_ id: CommandID, with reply: SlotReply) {
-        transaction?.abort()
+        transaction.abort()
         replies.append(Slot(id: id, isRefused: true, arrived: input.lastActivity, state: .answered(reply)))
     }
 

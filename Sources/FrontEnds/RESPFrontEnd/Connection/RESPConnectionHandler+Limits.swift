@@ -11,7 +11,7 @@ import SynclineTelemetry
 extension RESPConnectionHandler {
     /// True while the client must be made to wait: too much is unanswered or unread.
     var isPushingBack: Bool {
-        if gate.isHolding || isGivingWay || headNumber < selectionEnd || window.place != nil { return true }
+        if gate.isHolding || isGivingWay || selection.mayChange(from: headNumber) || window.place != nil { return true }
         if replies.count >= services.configuration.pipelineDepth { return true }
         // Commands may wait for ever, so they leave half of the budget to those that run.
         if replies.commandBytes >= RequestBudget.unit, budget.used > budget.limit / 2 { return true }
@@ -62,9 +62,7 @@ extension RESPConnectionHandler {
         entry.description.withLock {
             $0.commands &+= answered
             $0.watches = watchCount
-            $0.queuedCommands = transaction?.commands.count
-            $0.queuedBytes = transaction?.bytes ?? 0
-            $0.watchedKeys = watched.checks.count
+            transaction.describe(in: &$0)
             $0.inputBytes = input.parser.bufferedBytes + replies.commandBytes
             $0.outputBytes = output.blockedSince == nil ? 0 : unsentBytes
         }
@@ -119,7 +117,7 @@ extension RESPConnectionHandler {
             return close(afterError: "ERR Protocol error: the command did not arrive whole in time")
         }
         if replies.isEmpty, now - input.lastActivity >= .seconds(5) { releaseBuffers() }
-        let isIdle = replies.isEmpty && !gate.isHolding && !expectsPushes
+        let isIdle = replies.isEmpty && !gate.isHolding && pushes?.isEmpty != false
         if let idle = configuration.idleTimeout, isIdle, now - input.lastActivity >= idle {
             cutOff("idle for \(idle.nanoseconds / 1_000_000) ms")
         }

@@ -62,7 +62,7 @@ extension RESPConnectionHandler {
         if !pops.isEmpty { pops.send(to: peer) }
         tally.flush(into: services.figures, outputBytes: bytes)
         guard gate.meter != nil else { return }
-        gate.meter?.spend(bytes: bytes)
+        gate.spend(bytes: bytes)
         charge()
     }
 
@@ -73,7 +73,7 @@ extension RESPConnectionHandler {
         flush()
         advance()
         resume()
-        subscriptions?.pumpAll()
+        pushes?.subscriptions?.pumpAll()
         // What the answers that were held back have left.
         if isWritable { flush() }
     }

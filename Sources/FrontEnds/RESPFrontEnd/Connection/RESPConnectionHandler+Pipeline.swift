@@ -57,11 +57,24 @@ extension RESPConnectionHandler {
         return entry != nil && writer.buffer.readableBytes == 0
     }
 
+    /// Writes the answer to the command before the head of the queue, unless the client wants none. Pushes are no
+    /// answers.
+    func reply(_ body: () -> Void) {
+        let before = writer.buffer.writerIndex
+        body()
+        guard isSilenced, writer.buffer.writerIndex > before else { return }
+        writer.buffer.moveWriterIndex(to: before)
+    }
+
+    /// Whether the client wants no answer to the command that has just left the queue.
+    var isSilenced: Bool { replyMode.silences(headNumber &- 1) }
+
     func write(_ reply: SlotReply) {
         switch reply {
         case .result(let result, let form): write(result, as: form)
         case .queue(let result, let shape): write(result, shape)
-        case .cache(.failed(let problem), let shape) where prefersHangUp(to: problem, as: shape): hangUp()
+        case .cache(.failed(let problem), let shape) where failover.prefersHangUp(to: problem, as: shape, for: entry):
+            hangUp()
         case .popped(let reply, let popped):
             if !isSilenced { pops.noteWritten(popped) }
             write(reply)
@@ -84,14 +97,17 @@ extension RESPConnectionHandler {
         case .plain(let form), .receive(let form, _): write(.queue(result), as: form)
         case .settle(let form, let settle):
             write(.queue(result), as: form)
-            if case .settled(let outcomes) = result { subscriptions?.settled(settle, outcomes) }
+            if case .settled(let outcomes) = result { pushes?.subscriptions?.settled(settle, outcomes) }
         case .publishes(let form, let count): write(result, as: form, run: count)
         case .acks(let form, let settle):
             write(result, as: form, run: settle.receipts.count)
-            if case .settled(let outcomes) = result { subscriptions?.settled(settle, outcomes) }
+            if case .settled(let outcomes) = result { pushes?.subscriptions?.settled(settle, outcomes) }
         case .subscribe(let terms):
-            if case .stats(let view) = result { return subscribe(terms, view) }
-            writeError((ServiceResult.queue(result).problem ?? .unanswered).line)
+            guard case .stats(let view) = result else {
+                writeError((ServiceResult.queue(result).problem ?? .unanswered).line)
+                break
+            }
+            do { try openPushes().subscribe(terms, view) { writer.integer($0) } } catch { writeError(error.line) }
         }
         switch result {
         case .received, .messages, .message: output.countAsked(writer.buffer.readableBytes - before)
@@ -152,7 +168,8 @@ extension RESPConnectionHandler {
             guard !replies.hasStarted else { return false }
             let number = replies.start(nil).number
             caller.perform(request, as: table[slot.id].name) { self.answer(number, .result($0, form)) }
-        case .queued(let queued, let command, let request): replies.pass(check(slot.id, command, request, of: queued))
+        case .queued(let queued, let command, let request):
+            replies.pass(queued.check(slot.id, command, request, as: caller, in: database))
         case .exec, .planned:
             guard !replies.hasStarted, hasRoomForAnswers else { return false }
             return startExec()

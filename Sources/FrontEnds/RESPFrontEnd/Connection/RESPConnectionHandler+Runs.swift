@@ -36,7 +36,7 @@ extension RESPConnectionHandler {
         input.stopClock()
         input.lastCommand = id
         // Acks are free.
-        if id == .queuePublish { gate.meter?.spend(operations: run.count, bytes: run.end) }
+        if id == .queuePublish { gate.spend(operations: run.count, bytes: run.end) }
         if gate.isScreening { caller.count(run: run.count) }
         replies.append(Slot(id: id, commands: Int32(run.count), arrived: input.lastActivity, state: .inFlight(nil)))
         let form = id.operations[0]
@@ -51,7 +51,7 @@ extension RESPConnectionHandler {
 
     /// No command that waits is overtaken, so none can change the login or the mode of replies under the run.
     private func mayTakeRun(_ id: CommandID) -> Bool {
-        !replies.hasWaiting && transaction == nil && !replyMode.silences(replies.endNumber)
+        !replies.hasWaiting && !transaction.isOpen && !replyMode.silences(replies.endNumber)
             && !tap.isMonitored && refusal(of: id) == nil
     }
 

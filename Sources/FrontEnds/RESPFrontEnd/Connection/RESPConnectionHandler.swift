@@ -20,8 +20,9 @@ import SynclineTLS
 /// is certain to be kept (see `Ordering`); the others start when all before them are answered. Replies are encoded
 /// when their turn comes, and written once per read or batch of answers.
 ///
-/// It stays on the channel's event loop. Its parts keep their own state, and its extensions connect them to the
-/// channel and the services.
+/// It stays on the channel's event loop, and keeps the socket, the order of replies and the dispatch of commands. It
+/// asks `LoginState`, `CommandGate`, `TransactionState` and `FailoverPolicy` what to do, and `PushSources` writes to it
+/// as a `PushTarget`.
 package final class RESPConnectionHandler: ChannelDuplexHandler {
     package typealias InboundIn = ByteBuffer
     package typealias OutboundIn = ByteBuffer
@@ -34,9 +35,6 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     /// Whether the client has come by the port at which the node calls itself a replica.
     let isAtReplicaPort: Bool
     let slowThreshold: TimeAmount
-    let failover: FailoverBoard
-    let hotKeys: HotKeySampler
-    let commandFeed: CommandFeed
     let table = CommandTable.shared
     var context: ChannelHandlerContext?
     /// The context's channel and loop, for which that would go through its pipeline each time.
@@ -59,7 +57,10 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var closing = Closing()
     var tally = CommandTally()
     var times = CommandTimes()
-    var tap = CommandTap()
+    var tap: CommandTap
+    var failover: FailoverPolicy
+    /// It is nil until a command concerns pushes, so that other connections pay nothing for them.
+    var pushes: PushSources?
     /// The queue of the last run, whose name need not be read again.
     var lastQueue: Name?
 
@@ -68,62 +69,34 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var flights = CacheFlights()
     /// Whether plain commands may be answered straight from the input, if nothing is ahead of them.
     var isPlainRead: Bool
-    var database = CacheDatabase.zero {
-        didSet { entry?.description.withLock { [database] in $0.database = database.number } }
-    }
-    /// The number of the slot behind the last command that may change the database. Keys are made when a command is
-    /// parsed, so nothing is parsed until that one is answered.
-    var selectionEnd: UInt64 = 0
-    /// Whether the last SELECT was refused. A client that overlooks that must not work on another database's keys.
-    var lacksDatabase = false { didSet { notePlainCommands() } }
+    var selection = DatabaseSelection()
     /// The state of `CLIENT NO-TOUCH`.
     var isNoTouch = false {
         didSet { notePlainCommands() }
     }
-    /// The commands that were read behind a MULTI, until its EXEC or DISCARD.
-    var transaction: QueuedTransaction?
-    var watched = WatchedKeys()
+    var transaction = TransactionState()
     /// What the present login lends to its scripts, once it has run any.
     var host: ScriptHost?
     var batches = BatchState()
     var pops = UndeliveredPops()
-    /// Whether it has sent a data command of Redis, and whether one that Syncline's own clients lack.
-    var hasUsedKeys = false
-    var hasUsedRedisFeatures = false
-
-    // MARK: Pushes
-
-    var tracker: KeyTracker?
-    /// The channels and patterns, while it has any.
-    var channels: ChannelListener? {
-        didSet {
-            isListening = channels != nil
-            noteChannels()
-        }
-    }
-    private(set) var isListening = false
-    var watches = LockWatches()
-    var subscriptions: Subscriptions?
-    var monitor: CommandMonitor? {
-        didSet { entry?.description.withLock { [isMonitor = monitor != nil] in $0.isMonitor = isMonitor } }
-    }
 
     init(_ services: RESPServices, _ caller: Caller, isAtReplicaPort: Bool = false) {
         self.isAtReplicaPort = isAtReplicaPort
         self.services = services
         self.caller = caller
-        failover = services.configuration.failover
-        hotKeys = services.activity.hotKeys
-        commandFeed = services.activity.commands
+        failover = FailoverPolicy(services.configuration.failover)
         let served = services.configuration.filter.served
         slowThreshold = services.configuration.slowLog.threshold
         servesAll = served == .all
         cache = served.contains(.cache) ? caller.cache : nil
         isPlainRead = cache != nil
+        tap = CommandTap(services, cache)
         input = ConnectionInput(limits: services.configuration.limits)
     }
 
     var headNumber: UInt64 { replies.headNumber }
+    var database: CacheDatabase { selection.database }
+    var lacksDatabase: Bool { selection.isRefused }
     var isClosing: Bool { closing.hasBegun }
     var budget: RequestBudget { services.configuration.budget }
 
@@ -241,7 +214,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         input.releaseBudget()
         window = WindowShare()
         for charge in output.removeAll() { logIfSlow(charge) }
-        (transaction, watched) = (nil, WatchedKeys())
+        transaction = TransactionState()
         seat.leave()
         charge()
         guard let entry else { return }
@@ -266,5 +239,6 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         }
         putBackPops()
         endPushes()
+        pushes = nil
     }
 }

@@ -119,8 +119,16 @@ struct ReplyMode {
     private var skipped: UInt64?
 
     mutating func turnOn() { isOff = false }
-    mutating func turnOff() { isOff = true }
-    mutating func skip(_ number: UInt64) { skipped = number }
+
+    /// Carries out `CLIENT REPLY ON|OFF|SKIP`, and returns whether it is answered itself, as only ON is.
+    mutating func change(to word: String, next number: UInt64) throws(RedisError) -> Bool {
+        switch word {
+        case "ON", "OFF": isOff = word == "OFF"
+        case "SKIP": skipped = number
+        default: throw .syntax
+        }
+        return word == "ON"
+    }
 
     func silences(_ number: UInt64) -> Bool { isOff || skipped == number }
 }

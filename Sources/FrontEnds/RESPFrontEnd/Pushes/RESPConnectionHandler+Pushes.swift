@@ -1,85 +1,67 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
-import Synchronization
-import SynclineCatalogue
-import SynclinePrimitives
-import SynclineQueueCore
+import SynclineCacheCore
+import SynclinePorts
 import SynclineRESP
-import SynclineRedisCommands
 import SynclineServices
 
-// What a connection is told without asking: lock events, messages and invalidations.
-extension RESPConnectionHandler {
-    var watchCount: Int { watches.count + (subscriptions?.count ?? 0) }
-    var expectsPushes: Bool { watchCount > 0 || tracker != nil || isListening || monitor != nil }
+extension RESPConnectionHandler: PushTarget {
+    var version: RESPVersion { writer.version }
+    var rateBucket: RateBucket? { gate.meter?.bucket }
     var takesPushes: Bool { entry != nil && !isClosing }
+    var bufferedBytes: Int { writer.buffer.readableBytes }
+    var hasAnsweredAll: Bool { replies.isEmpty }
 
-    func watch(_ command: RESPCommand) throws {
-        guard writer.version == .three else {
-            return writeError("ERR LOCK.WATCH pushes messages, which needs RESP3; say HELLO 3 first")
-        }
-        try watches.watch(command, as: caller) { event in
-            self.push("pushed events") { EventText(event).push(into: &$0) }
-        }
-        writer.integer(watches.count)
+    @inline(__always) var tracker: KeyTracker? { pushes?.tracker }
+    @inline(__always) var channels: ChannelListener? { pushes?.pubSub.listener }
+    @inline(__always) var watchCount: Int { pushes?.watchCount ?? 0 }
+
+    /// A RESP2 connection that listens could not tell a reply from a message, so little else is allowed to it.
+    @inline(__always) var isConfined: Bool {
+        guard case .some = channels else { return false }
+        return writer.version == .two
     }
 
-    func unwatch(_ command: RESPCommand) throws {
-        try watches.unwatch(command, as: caller)
-        writer.integer(watches.count)
+    func openPushes() -> PushSources {
+        let sources = pushes ?? PushSources(self, services, caller, cache)
+        // Nothing would release them after the connection's end.
+        if entry != nil { pushes = sources }
+        return sources
     }
-
-    /// The queue was asked for, so that a subscription to nothing is an error at once.
-    func subscribe(_ terms: Receive, _ view: QueueView?) {
-        guard writer.version == .three else {
-            return writeError("ERR QUEUE.SUBSCRIBE pushes messages, which needs RESP3; say HELLO 3 first")
-        }
-        guard view != nil else { return writeError(Problem(refused: .noQueue(terms.queue)).line) }
-        let all = subscriptions ?? Subscriptions(self)
-        subscriptions = all
-        do {
-            let subscription = try all.add(terms)
-            writer.integer(all.count)
-            all.pump(subscription)
-        } catch {
-            writeError(error.line)
-        }
-    }
-
-    func unsubscribe(_ command: RESPCommand) throws {
-        let queue = try QueueOperations.name.read(.bytes(command.argument(1)))
-        subscriptions?.remove(queue)
-        writer.integer(subscriptions?.count ?? 0)
-    }
-
-    func noteWatches() {
-        let count = watchCount
-        entry?.description.withLock { $0.watches = count }
-    }
-
-    func endSubscriptions() { subscriptions.take()?.end() }
 
     func endPushes() {
-        watches.unwatchAll(as: caller)
-        endSubscriptions()
-        endTracking()
-        monitor = nil
-        channels.take()?.end()
+        pushes?.endAll()
+        notePlainCommands()
     }
 
-    /// Writes something that the client has not asked for. `kind` names it if the client does not keep up.
+    func follow(_ change: FailoverBoard.Change) {
+        if case .named(let old, let new) = change {
+            pushes?.pubSub.publish(sentinel.announcement(from: old, to: new), on: Topic.failovers)
+        } else if failover.closesWhenStranded(entry, isListening: channels != nil) {
+            close(afterError: nil)
+        }
+    }
+
+    /// Takes an invalidation that another connection has redirected to this one.
+    func receive(invalidated key: CacheKey?) {
+        if version == .three || pushes?.pubSub.listens(to: Topic.invalidations) == true { push(invalidated: key) }
+    }
+
     func push(_ kind: String, _ body: (inout RESPWriter) -> Void) {
         guard takesPushes else { return }
         body(&writer)
         if hasTooMuchUnasked { cutOff("reads \(kind) too slowly") } else { schedulePushFlush() }
     }
 
-    /// Writes what the client has given credit for.
     func deliver(_ body: (inout RESPWriter) -> Void) {
+        writeAsked(body)
+        schedulePushFlush()
+    }
+
+    func writeAsked(_ body: (inout RESPWriter) -> Void) {
         let before = writer.buffer.readableBytes
         body(&writer)
         output.countAsked(writer.buffer.readableBytes - before)
-        schedulePushFlush()
     }
 
     /// Events come in bursts: one flush at the end of the loop's turn carries them all.

@@ -19,14 +19,17 @@ final class Subscriptions {
     private static let retryDelay = TimeAmount.milliseconds(500)
 
     /// The connection, which releases this object when it ends its pushes.
-    private let connection: RESPConnectionHandler
+    private let connection: any PushTarget
+    private let caller: Caller
+    private let countChanged: () -> Void
     private var subscriptions: [Subscription] = []
     private var unsettled = UnsettledMessages()
 
-    init(_ connection: RESPConnectionHandler) { self.connection = connection }
+    init(_ connection: any PushTarget, _ caller: Caller, countChanged: @escaping () -> Void) {
+        (self.connection, self.caller, self.countChanged) = (connection, caller, countChanged)
+    }
 
     var count: Int { subscriptions.count }
-    private var caller: Caller { connection.caller }
 
     // MARK: Beginning and ending
 
@@ -40,14 +43,14 @@ final class Subscriptions {
         }
         let subscription = Subscription(terms)
         subscriptions.append(subscription)
-        connection.noteWatches()
+        countChanged()
         return subscription
     }
 
     func remove(_ queue: Name) {
         guard let position = subscriptions.firstIndex(where: { $0.terms.queue == queue }) else { return }
         end(subscriptions.remove(at: position))
-        connection.noteWatches()
+        countChanged()
     }
 
     private func end(_ subscription: Subscription) {
@@ -91,7 +94,7 @@ final class Subscriptions {
     /// A receive waits its turn as a command does. If it waited until there is no debt, a busy connection of the same
     /// principal would starve it.
     private func isPaid(_ subscription: Subscription) -> Bool {
-        guard let bucket = connection.gate.meter?.bucket else { return true }
+        guard let bucket = connection.rateBucket else { return true }
         let now = loopTime
         let due = subscription.heldUntil ?? now + min(bucket.charge(operations: 1, at: now), CommandGate.longestHold)
         subscription.heldUntil = due > now ? due : nil
@@ -146,8 +149,8 @@ final class Subscriptions {
     }
 
     private func pumpLater(_ subscription: Subscription, after delay: TimeAmount) {
-        guard !subscription.hasEnded, subscription.retry == nil, let context = connection.context else { return }
-        subscription.retry = context.eventLoop.assumeIsolated().scheduleTask(in: delay) {
+        guard !subscription.hasEnded, subscription.retry == nil, let loop = connection.eventLoop else { return }
+        subscription.retry = loop.assumeIsolated().scheduleTask(in: delay) {
             subscription.retry = nil
             self.pump(subscription)
         }

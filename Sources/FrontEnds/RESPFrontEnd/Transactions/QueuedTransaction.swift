@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import SynclineCacheCore
+import SynclineCatalogue
 import SynclineLoopSupport
 import SynclinePorts
 import SynclineRESP
 import SynclineRedisCommands
+import SynclineSecrets
 import SynclineServices
 
 /// What a connection has received since MULTI.
@@ -34,7 +36,7 @@ final class QueuedTransaction {
     private var reservation = Reservation()
 
     /// The database that the last queued SELECT names.
-    var selected: CacheDatabase?
+    private(set) var selected: CacheDatabase?
 
     init(slot: UInt64) {
         self.slot = slot
@@ -55,6 +57,45 @@ final class QueuedTransaction {
         guard taken < commands.count else { return nil }
         taken += 1
         return commands[taken - 1].take().map { ($0.id, $0.words) }
+    }
+
+    func enqueue(
+        _ id: CommandID,
+        _ command: RESPCommand,
+        _ arguments: RESPArguments,
+        in database: CacheDatabase,
+        at services: RESPServices
+    ) throws -> TransactionState.Step {
+        if id == .client, arguments[1].isOption("REPLY") { throw CommandOrigin.multi.refusal(isRedisRule: false) }
+        // A mistake in the arguments is told by EXEC, in the command's place.
+        let isChecked = services.authenticator.mode != .off
+        let needsParsing = id.has(.data) && (isChecked || arguments.count > 4 && id == .set)
+        let request =
+            needsParsing
+            ? try? services.table[id].parse(arguments, in: selected ?? database, context: services).request : nil
+        guard request?.hasWriteOptions != true else { throw CommandOrigin.multi.refusal(isRedisRule: true) }
+        try append(id, command, from: services.configuration.budget)
+        if id == .select, let named = try? command.selectedDatabase() { selected = named }
+        return isChecked ? .check(self, request) : .queued
+    }
+
+    /// A queued command is checked in its turn, because an AUTH before the MULTI may not have been carried out earlier.
+    func check(
+        _ id: CommandID,
+        _ command: RESPCommand,
+        _ request: CacheRequest?,
+        as caller: Caller,
+        in database: CacheDatabase
+    ) -> SlotReply {
+        let permissions =
+            id == .script
+            ? ServerCommands.permissions(ofScript: command, caller.login, in: database)
+            : request?.permissions(of: caller.login) ?? []
+        do { try caller.accessContext.require(permissions, for: CommandTable.shared[id].name) } catch {
+            abort()
+            return .error(error.line)
+        }
+        return .status("QUEUED")
     }
 
     func append(_ id: CommandID, _ command: RESPCommand, from budget: RequestBudget) throws(Problem) {

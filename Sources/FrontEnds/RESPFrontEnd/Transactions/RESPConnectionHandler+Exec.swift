@@ -9,6 +9,41 @@ import SynclineRedisCommands
 import SynclineServices
 
 extension RESPConnectionHandler {
+    /// Does what `TransactionState` says. Returns false for a command that goes the usual way.
+    func acceptTransactional(_ id: CommandID, _ command: RESPCommand, _ arguments: RESPArguments) throws -> Bool {
+        switch try transaction.accept(id, command, arguments, slot: replies.endNumber, in: database, at: services) {
+        case .pass: return false
+        case .begun: confirm(id, with: "OK")
+        case .queued: confirm(id, with: "QUEUED")
+        case .check(let queued, let request): append(id, input.lastActivity, .queued(queued, command, request))
+        case .exec(let queued):
+            append(id, input.lastActivity, .exec(queued))
+            if queued.selected != nil { selection.expectChange(before: replies.endNumber) }
+        case .watch:
+            guard cache != nil else { throw RedisError(line: services.cacheRefusal) }
+            accept(id, try table[id].parse(arguments, in: database, context: services))
+        case .refuse(let line): refuse(id, line)
+        }
+        input.lastCommand = id
+        return true
+    }
+
+    /// A reply with nothing ahead of it needs no slot.
+    private func confirm(_ id: CommandID, with word: StaticString) {
+        guard replies.isEmpty, !replyMode.silences(replies.endNumber) else {
+            return append(id, input.lastActivity, .answered(.status(word.description)))
+        }
+        writer.simple(word)
+        replies.skip(1)
+        count(id, calls: 1, since: input.lastActivity)
+    }
+
+    /// An EXEC with arguments ends its transaction, as in Redis.
+    func refuseExec() {
+        transaction.close()
+        append(.exec, input.lastActivity, .exec(nil))
+    }
+
     /// Begins the EXEC at the head of the queue, alone or with a batch. Returns false if it has to wait.
     func startExec() -> Bool {
         if case .planned(let execution, let queued) = replies[headNumber].state, let outcome = execution.outcome {
@@ -33,33 +68,19 @@ extension RESPConnectionHandler {
         return true
     }
 
-    /// - Parameter queued: It is nil for an EXEC with arguments.
     private func exec(_ queued: QueuedTransaction?) {
-        let (number, watched) = (headNumber, watched)
-        self.watched = WatchedKeys()
-        guard let queued else {
-            let reason = table[.exec].arityError.dropFirst("ERR ".count)
-            return answer(number, .error("EXECABORT Transaction discarded because of: \(reason)"))
+        switch transaction.exec(queued, slot: headNumber, in: lacksDatabase ? nil : database) {
+        case .abort(let line): answer(headNumber, .error(line))
+        case .conflict: answer(headNumber, .written(nilArray))
+        case .run(let execution, let queued):
+            times.names = queued.names
+            plan(execution, queued)
         }
-        guard !queued.isAborted else {
-            return answer(number, .error("EXECABORT Transaction discarded because of previous errors."))
-        }
-        guard !watched.isBroken else { return answer(number, .written(nilArray)) }
-        times.names = queued.names
-        plan(
-            Execution(of: queued, number: number, checks: watched.checks, database: lacksDatabase ? nil : database),
-            queued
-        )
     }
 
     private func plan(_ execution: Execution, _ queued: QueuedTransaction) {
-        var slice = Slice()
-        while let (id, command) = queued.takeFirst() {
-            slice.count(command, as: id)
-            if id == .select { execution.database = try? command.selectedDatabase() }
-            execution.parts.append(part(id, command, in: execution.database, &execution.transaction))
-            guard slice.isFull, let context else { continue }
-            execution.leftovers = (budget.turns(on: context.eventLoop), [])
+        guard execution.plan(queued, at: services) else {
+            if let eventLoop { execution.freeInSlices(by: budget.turns(on: eventLoop)) }
             return takeTurn { if self.entry != nil { self.plan(execution, queued) } }
         }
         let transaction = execution.transaction
@@ -67,15 +88,6 @@ extension RESPConnectionHandler {
         perform(.transaction(transaction), as: .exec, slot: execution.number, askedAt: queued.slot) { result in
             self.end(execution, with: withExtendedLifetime(queued) { result })
         }
-    }
-
-    /// Parses the commands of a short transaction without checks, ahead of its turn.
-    func planAtOnce(_ queued: QueuedTransaction, in slot: UInt64) -> Execution {
-        let execution = Execution(of: queued, number: slot, checks: [], database: database)
-        while let (id, command) = queued.takeFirst() {
-            execution.parts.append(part(id, command, in: database, &execution.transaction))
-        }
-        return execution
     }
 
     private func end(_ execution: Execution, with result: CacheResult) {
@@ -93,38 +105,8 @@ extension RESPConnectionHandler {
         LongOutput(ByteBuffer(staticString: writer.version == .three ? "_\r\n" : "*-1\r\n"))
     }
 
-    /// Commands are parsed only now, because a moment that one names becomes the time that is left until then.
-    private func part(
-        _ id: CommandID,
-        _ command: RESPCommand,
-        in database: CacheDatabase?,
-        _ transaction: inout RequestTransaction
-    )
-        -> Execution.Part
-    {
-        // An EVALSHA further on may need the script.
-        if id == .script, command.count == 3, command.text(1).uppercased() == "LOAD" { _ = try? load(command) }
-        guard id.has(.data) else { return .local(id, command) }
-        guard let database else { return .mistake(Problem.noDatabase.line) }
-        // `withArguments` is not used, because its generic result and error cost more than the parsing.
-        return command.buffer.withUnsafeReadableBytes { bytes in
-            do throws(RedisError) {
-                let arguments = RESPArguments(bytes: bytes, slots: command.slots)
-                let call = try table[id].parse(arguments, in: database, context: services)
-                guard !call.request.isAboutCluster || call.request.isListing else { return .aboutAll(id, call) }
-                transaction.append(call, as: id)
-                return .committed(call.shape)
-            } catch {
-                return .mistake(error.line)
-            }
-        }
-    }
-
     private func gather(_ execution: Execution, _ results: [CacheResult], to request: CacheRequest? = nil) {
-        execution.results = results[...]
-        execution.leftovers?.results = results
-        let weight = results.reduce(0) { $0 + $1.weight }
-        if weight >= RequestBudget.unit { execution.output.share = budget.overdraw(weight) }
+        execution.keep(results, in: budget)
         capture(&execution.output) { writer.array(execution.parts.count) }
         gather(execution, to: request)
     }
@@ -139,32 +121,21 @@ extension RESPConnectionHandler {
             gather(execution, to: request)
         }
         var slice = Slice()
-        while !execution.isWaiting, entry != nil, let part = execution.parts.popFirst() {
+        while !execution.isWaiting, entry != nil, let part = execution.takePart() {
             let before = execution.output.count
             switch part {
             case .mistake(let line): capture(&execution.output) { writeError(line) }
-            case .committed(let shape):
-                let result = execution.results.popFirst() ?? .failed(.unanswered)
-                write(result, shape, to: &execution.output)
-            case _ where execution.output.count > Execution.maxBytes:
-                let text = "the answers have more than \(Execution.maxBytes) bytes; this command was not carried out"
-                capture(&execution.output) { writeError(Problem(.tooLarge, text).line) }
-            case .local(let id, _) where id.has(.report) && execution.reportBytes > Execution.maxReportBytes:
-                let text = "a transaction may ask for \(Execution.maxReportBytes) bytes of reports about the node"
-                capture(&execution.output) {
-                    writeError(Problem(.tooLarge, text + "; this command was not carried out").line)
-                }
+            case .committed(let shape): write(execution.takeResult(), shape, to: &execution.output)
             case .local(let id, let command):
                 if id == .script { slice.count(command, as: id) }
                 var pending: EventLoopFuture<LateReply>?
                 capture(&execution.output) { pending = runLocal(id, command) }
-                let weigh = { if id.has(.report) { execution.reportBytes += execution.output.count - before } }
                 execution.isWaiting = pending != nil
-                if pending == nil { weigh() }
+                if pending == nil { execution.weigh(id, from: before) }
                 pending?.assumeIsolated().whenComplete { result in
                     finish {
                         self.capture(&execution.output) { self.write(SlotReply(result)) }
-                        weigh()
+                        execution.weigh(id, from: before)
                     }
                 }
             case .aboutAll(let id, let call):
@@ -192,12 +163,5 @@ extension RESPConnectionHandler {
     private func takeTurn(_ slice: @escaping () -> Void) {
         guard let context else { return }
         budget.turns(on: context.eventLoop).take(slice)
-    }
-}
-
-extension SynclineLoopSupport.Slice {
-    /// SCRIPT LOAD compiles its bytes, which takes far longer than to copy them.
-    fileprivate mutating func count(_ command: RESPCommand, as id: CommandID) {
-        count(bytes: command.buffer.readableBytes * (id == .script ? LoopTurns.bytes / ScriptStore.bytesPerSlice : 1))
     }
 }

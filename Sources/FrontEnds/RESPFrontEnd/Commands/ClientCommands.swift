@@ -8,38 +8,78 @@ import SynclineRESP
 import SynclineRedisCommands
 import SynclineServices
 
-// The subcommands of CLIENT that reach the connections of all nodes.
-extension RESPConnectionHandler {
-    var activity: ActivityCaller { services.node(as: caller.accessContext).activity }
+/// Answers the subcommands of `CLIENT` that concern the list of clients: the connection's own entry, and the
+/// connections of all nodes.
+///
+/// It is made for one command. A name in the entry is always printable and has no blanks, so it cannot break a line
+/// of `CLIENT LIST`.
+struct ClientCommands {
+    let entry: ClientEntry
+    let activity: ActivityCaller
+    let loop: any EventLoop
 
-    func listClients(_ command: RESPCommand, on loop: any EventLoop) throws(RedisError) -> EventLoopFuture<LateReply> {
-        let filter = try ClientFilter(command, skipping: nil, ownID: entry?.id)
-        return activity.clients(filter, on: loop).map { [showsHolds = gate.isScreening] clients in
+    /// Refuses a name that is too long, or that is not printable ASCII without blanks, as Redis demands.
+    static func checkName(_ text: String, as what: String = "Client names") throws(RedisError) -> String {
+        guard text.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) else {
+            throw RedisError("\(what) cannot contain spaces, newlines or special characters.")
+        }
+        let limit = RequestLimits.nameBytes
+        guard text.utf8.count <= limit else { throw .limit("\(what) may have \(limit) bytes") }
+        return text
+    }
+
+    /// Answers the subcommands about the connection's own entry.
+    func answer(_ command: RESPCommand, into writer: inout RESPWriter) throws(RedisError) {
+        switch command.text(1).uppercased() {
+        case "ID": writer.integer(entry.id)
+        case "GETNAME":
+            let name = entry.description.withLock { $0.name }
+            if name.isEmpty { writer.null() } else { writer.bulk(name) }
+        case "SETNAME":
+            let name = try Self.checkName(command.text(2))
+            entry.description.withLock { $0.name = name }
+            writer.simple("OK")
+        case "SETINFO":
+            let attribute = command.text(2).lowercased()
+            let value = try Self.checkName(command.text(3), as: attribute)
+            switch attribute {
+            case "lib-name": entry.description.withLock { $0.library = value }
+            case "lib-ver": entry.description.withLock { $0.libraryVersion = value }
+            default: throw RedisError("Unrecognized option '\(attribute.prefix(64))'; it must be LIB-NAME or LIB-VER")
+            }
+            writer.simple("OK")
+        case "INFO": writer.verbatim(entry.record(at: loop.now).line + "\n")
+        default: throw .syntax
+        }
+    }
+
+    func list(_ command: RESPCommand, showsHolds: Bool) throws(RedisError) -> EventLoopFuture<LateReply> {
+        let filter = try ClientFilter(command, skipping: nil, ownID: entry.id)
+        return activity.clients(filter, on: loop).map { clients in
             .text(clients.map { $0.line + (showsHolds ? " throttled=\($0.throttled)\n" : "\n") }.joined())
         }
     }
 
     /// The old form `CLIENT KILL addr:port` does not skip the caller, and answers with no number.
-    func killClients(_ command: RESPCommand, on loop: any EventLoop) throws(RedisError) -> EventLoopFuture<LateReply> {
+    func kill(_ command: RESPCommand, closeOwn: @escaping () -> Void) throws(RedisError) -> EventLoopFuture<LateReply> {
         let isOldForm = command.count == 3
         var filter = ClientFilter.vacant
         if isOldForm {
             filter.address = command.filterText(2)
         } else {
-            filter = try ClientFilter(command, skipping: entry?.id, ownID: entry?.id)
+            filter = try ClientFilter(command, skipping: entry.id, ownID: entry.id)
         }
-        let ended = activity.end(filter, by: .kill, as: "CLIENT KILL", from: entry?.id ?? 0, on: loop)
+        let ended = activity.end(filter, by: .kill, as: "CLIENT KILL", from: entry.id, on: loop)
         return ended.assumeIsolated().map { count, isOwnAmong -> LateReply in
             // The connection closes behind this answer.
-            if isOwnAmong { loop.assumeIsolated().execute { self.close(afterError: nil) } }
+            if isOwnAmong { loop.assumeIsolated().execute { closeOwn() } }
             guard isOldForm else { return .count(count) }
             return count > 0 ? .status("OK") : .error("ERR No such client")
         }.nonisolated()
     }
 
     /// `CLIENT UNBLOCK id [TIMEOUT|ERROR]`: how one connection ends the waiting of another.
-    func unblockClient(_ command: RESPCommand, on loop: any EventLoop) throws(RedisError) -> EventLoopFuture<LateReply>
-    {
+    func unblock(_ command: RESPCommand) throws(RedisError) -> EventLoopFuture<LateReply> {
         let how = command.count == 4 ? command.text(3).uppercased() : "TIMEOUT"
         guard how == "TIMEOUT" || how == "ERROR" else {
             throw RedisError("CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
@@ -48,7 +88,7 @@ extension RESPConnectionHandler {
         var filter = ClientFilter.vacant
         filter.ids = [id]
         let ending: ClientEnding = how == "ERROR" ? .failWait : .timeOut
-        return activity.end(filter, by: ending, as: "CLIENT UNBLOCK", from: entry?.id ?? 0, on: loop).map {
+        return activity.end(filter, by: ending, as: "CLIENT UNBLOCK", from: entry.id, on: loop).map {
             .count($0.count)
         }
     }

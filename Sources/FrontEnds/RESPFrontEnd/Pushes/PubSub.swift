@@ -10,47 +10,63 @@ import SynclineRESP
 import SynclineRedisCommands
 import SynclineServices
 
-extension RESPConnectionHandler {
+/// A connection's side of Pub/Sub: it answers `SUBSCRIBE` and its kin, and pushes the messages.
+///
+/// Between commands, it has a listener exactly when it has a topic. No message overtakes its subscription's
+/// confirmation, and a connection that may have missed one is cut off.
+final class PubSub {
     private static let topicsWithoutLogin = 64
 
-    /// A RESP2 connection that listens could not tell a reply from a message, so little else is allowed to it.
-    var isConfined: Bool { isListening && writer.version == .two }
+    private let connection: any PushTarget
+    private let services: RESPServices
+    private let caller: Caller
+    private let cache: CacheCaller?
+    private(set) var listener: ChannelListener? { didSet { noteChannels() } }
 
-    func listens(to channel: String) -> Bool { channels?.topics.contains(Topic(Array(channel.utf8))) == true }
+    init(_ connection: any PushTarget, _ services: RESPServices, _ caller: Caller, _ cache: CacheCaller?) {
+        (self.connection, self.services, self.caller, self.cache) = (connection, services, caller, cache)
+    }
 
-    /// Returns a future if the confirmations have to wait, until no keyspace event can be missed any more.
-    func joinChannels(_ command: RESPCommand, as id: CommandID) -> EventLoopFuture<LateReply>? {
-        guard let named = topics(in: command, as: id), let loop = context?.eventLoop else { return nil }
+    private var isStranger: Bool { caller.login.kind == .nobody }
+
+    func listens(to channel: String) -> Bool { listener?.topics.contains(Topic(Array(channel.utf8))) == true }
+
+    /// Returns the topics that a command may subscribe to.
+    func admit(_ command: RESPCommand, as id: CommandID) throws -> [Topic] {
+        let named = try topics(in: command, as: id)
         let permissions = named.filter(needsGrant).map {
             $0.isPattern ? Permission(.read, .channel, [], .some) : Permission(.read, .channel, $0.name)
         }
-        guard permissions.isEmpty || isAllowed(table[id].name, permissions) else { return nil }
-        let isStranger = caller.login.kind == .nobody
-        guard !isStranger || named.count + (channels?.topics.count ?? 0) <= Self.topicsWithoutLogin else {
-            writeError("LIMIT a connection without a login may have \(Self.topicsWithoutLogin) channels")
-            return nil
+        if !permissions.isEmpty { try caller.accessContext.require(permissions, for: services.table[id].name) }
+        guard !isStranger || named.count + (listener?.topics.count ?? 0) <= Self.topicsWithoutLogin else {
+            throw RedisError.limit("a connection without a login may have \(Self.topicsWithoutLogin) channels")
         }
-        seat.stay()
-        if channels == nil {
+        return named
+    }
+
+    /// Returns a future if the confirmations have to wait, until no keyspace event can be missed any more.
+    func join(_ named: [Topic], as id: CommandID, on loop: any EventLoop) -> EventLoopFuture<LateReply>? {
+        let budget = services.configuration.budget
+        if listener == nil {
             let subscriber = Subscriber(as: caller.login, on: loop, budget: budget) { [weak self] in
                 self?.receive($0, hasLoss: $1)
             }
             let hub = isStranger ? nil : services.channels
-            channels = ChannelListener(subscriber, at: hub, cache: mayReadKeys ? cache : nil, budget: budget)
+            listener = ChannelListener(subscriber, at: hub, cache: mayReadKeys ? cache : nil, budget: budget)
         }
-        defer { if channels?.topics.isEmpty == true { channels = nil } }
+        defer { if listener?.topics.isEmpty == true { listener = nil } }
         var joined: [(topic: Topic, count: Int)] = []
         var refusal: Problem?
         for topic in named where refusal == nil {
-            do { try channels?.add(topic) } catch { refusal = error }
+            do { try listener?.add(topic) } catch { refusal = error }
             if refusal == nil { joined.append((topic, count(of: topic.kind))) }
         }
         noteChannels()
         let answer = { [self, joined, refusal] in
             for (topic, count) in joined { confirm(id, topic: topic, count: count) }
-            if let refusal { writeError(refusal.line) }
+            if let refusal { connection.writeError(refusal.line) }
         }
-        guard let events = channels?.events, joined.contains(where: \.topic.isOfKeyEvents) else {
+        guard let events = listener?.events, joined.contains(where: \.topic.isOfKeyEvents) else {
             answer()
             return nil
         }
@@ -63,11 +79,13 @@ extension RESPConnectionHandler {
     {
         let ended = loop.makePromise(of: LateReply.self)
         var isWaiting = true
-        channels?.unconfirmed = []
+        listener?.unconfirmed = []
         let patience = TimeAmount.nanoseconds(Int64(services.configuration.requestTimeout.nanoseconds))
         let timer = loop.assumeIsolated().scheduleTask(in: patience) { [self] in
             isWaiting = false
-            if takesPushes { cutOff("has waited in vain for the shards to report keyspace events") }
+            if connection.takesPushes {
+                connection.cutOff("has waited in vain for the shards to report keyspace events")
+            }
             ended.succeed(.given)
         }
         events.follow { [self] in
@@ -76,7 +94,7 @@ extension RESPConnectionHandler {
             // This may be called within a turn of the shards.
             loop.assumeIsolated().execute { [self] in
                 answer()
-                receive(channels?.unconfirmed.take() ?? [], hasLoss: false)
+                receive(listener?.unconfirmed.take() ?? [], hasLoss: false)
                 ended.succeed(.given)
             }
         }
@@ -89,8 +107,8 @@ extension RESPConnectionHandler {
     }
 
     private func count(of kind: Topic.Kind) -> Int {
-        guard let channels else { return 0 }
-        return kind == .shardChannel ? channels.shardCount : channels.topics.count - channels.shardCount
+        guard let listener else { return 0 }
+        return kind == .shardChannel ? listener.shardCount : listener.topics.count - listener.shardCount
     }
 
     /// Clients of Sentinel listen to all its events, which begin with a sign, and need no grant for that.
@@ -102,39 +120,39 @@ extension RESPConnectionHandler {
         return !services.configuration.isSentinelOpen || !topic.matches(Topic.failovers)
     }
 
-    func leaveChannels(_ command: RESPCommand, as id: CommandID) {
-        guard var named = topics(in: command, as: id) else { return }
-        if named.isEmpty, let own = channels?.topics {
+    func leave(_ command: RESPCommand, as id: CommandID) throws(RedisError) {
+        var named = try topics(in: command, as: id)
+        if named.isEmpty, let own = listener?.topics {
             named = own.filter { $0.kind == id.topicKind }.sorted {
                 $0.name.lexicographicallyPrecedes($1.name)
             }
         }
         if named.isEmpty { confirm(id, topic: nil, count: count(of: id.topicKind)) }
         for topic in named {
-            channels?.remove(topic)
+            listener?.remove(topic)
             confirm(id, topic: topic, count: count(of: topic.kind))
         }
-        if channels?.topics.isEmpty == true { channels = nil } else { noteChannels() }
+        if listener?.topics.isEmpty == true { listener = nil } else { noteChannels() }
     }
 
-    func noteChannels() {
-        entry?.description.withLock {
-            $0.patterns = channels?.patternCount ?? 0
-            $0.shardChannels = channels?.shardCount ?? 0
-            $0.channels = (channels?.topics.count ?? 0) - $0.patterns - $0.shardChannels
+    func end() { listener.take()?.end() }
+
+    private func noteChannels() {
+        connection.entry?.description.withLock {
+            $0.patterns = listener?.patternCount ?? 0
+            $0.shardChannels = listener?.shardCount ?? 0
+            $0.channels = (listener?.topics.count ?? 0) - $0.patterns - $0.shardChannels
         }
     }
 
-    /// Writes the error and returns nil if the names are too many or too long.
-    private func topics(in command: RESPCommand, as id: CommandID) -> [Topic]? {
+    private func topics(in command: RESPCommand, as id: CommandID) throws(RedisError) -> [Topic] {
         guard command.count - 1 <= ChannelLimits.topics,
             command.slots.allSatisfy({ $0.count <= ChannelLimits.nameBytes })
         else {
-            writeError(
-                "LIMIT a connection may have \(ChannelLimits.topics) channels of \(ChannelLimits.nameBytes) bytes, "
+            throw .limit(
+                "a connection may have \(ChannelLimits.topics) channels of \(ChannelLimits.nameBytes) bytes, "
                     + "so use more connections or shorter names"
             )
-            return nil
         }
         return (1..<command.count).map {
             Topic([UInt8](buffer: command.argument($0)), id.topicKind)
@@ -142,47 +160,48 @@ extension RESPConnectionHandler {
     }
 
     private func confirm(_ id: CommandID, topic: Topic?, count: Int) {
-        let before = writer.buffer.readableBytes
-        writer.push(3)
-        writer.bulk(table[id].name.lowercased())
-        if let topic { writer.bulk(topic.name) } else { writer.null() }
-        writer.integer(count)
-        output.countAsked(writer.buffer.readableBytes - before)
+        connection.writeAsked { writer in
+            writer.push(3)
+            writer.bulk(services.table[id].name.lowercased())
+            if let topic { writer.bulk(topic.name) } else { writer.null() }
+            writer.integer(count)
+        }
     }
 
     // MARK: Messages
 
     /// Tells this connection alone, in the name of the node and whatever its rate.
     func publish(_ text: String, on channel: String) {
-        guard takesPushes, let topics = channels?.topics else { return }
+        guard connection.takesPushes, let topics = listener?.topics else { return }
         let message = ChannelMessage(channel: Array(channel.utf8), payload: Array(text.utf8))
         if listens(to: channel) { send((message, nil)) }
         for topic in topics where topic.isPattern && topic.matches(channel) { send((message, topic.name)) }
     }
 
     private func receive(_ deliveries: [Subscriber.Delivery], hasLoss: Bool) {
-        guard takesPushes, let channels else { return }
-        if !hasLoss, channels.holdUntilConfirmed(deliveries) { return }
-        for delivery in deliveries where channels.wants(delivery) {
-            let behind = writer.buffer.readableBytes + channels.heldBytes + delivery.message.bytes
-            guard channels.reserve(backlog: behind) else {
-                return cutOff("is \(behind) bytes of messages behind, of \(ChannelLimits.backlogBytes) at most")
+        guard connection.takesPushes, let listener else { return }
+        if !hasLoss, listener.holdUntilConfirmed(deliveries) { return }
+        for delivery in deliveries where listener.wants(delivery) {
+            let behind = connection.bufferedBytes + listener.heldBytes + delivery.message.bytes
+            guard listener.reserve(backlog: behind) else {
+                let most = ChannelLimits.backlogBytes
+                return connection.cutOff("is \(behind) bytes of messages behind, of \(most) at most")
             }
-            if channels.heldBytes > 0 || awaitRate(for: channels) { channels.hold(delivery) } else { send(delivery) }
+            if listener.heldBytes > 0 || awaitRate(for: listener) { listener.hold(delivery) } else { send(delivery) }
         }
         guard hasLoss else { return }
-        flush()
-        cutOff("may have missed messages")
+        connection.flush()
+        connection.cutOff("may have missed messages")
     }
 
     /// Returns false if the principal is within its `rate-bytes`. Otherwise the held messages go on later. As with
     /// commands, one passes each second, so that a busy connection of the principal does not starve this one.
     private func awaitRate(for listener: ChannelListener) -> Bool {
-        guard let bucket = gate.meter?.bucket, let eventLoop,
-            case let debt = bucket.debt(afterBytes: writer.buffer.readableBytes, at: eventLoop.now), debt > .zero
+        guard let bucket = connection.rateBucket, let eventLoop = connection.eventLoop,
+            case let debt = bucket.debt(afterBytes: connection.bufferedBytes, at: eventLoop.now), debt > .zero
         else { return false }
         eventLoop.assumeIsolated().scheduleTask(in: min(debt, CommandGate.longestHold)) { [self] in
-            while takesPushes, channels === listener, let delivery = listener.takeHeld() {
+            while connection.takesPushes, self.listener === listener, let delivery = listener.takeHeld() {
                 if listener.wants(delivery) { send(delivery) }
                 if listener.heldBytes > 0, awaitRate(for: listener) { return }
             }
@@ -191,7 +210,7 @@ extension RESPConnectionHandler {
     }
 
     private func send(_ delivery: Subscriber.Delivery) {
-        deliver { writer in
+        connection.deliver { writer in
             writer.push(delivery.pattern == nil ? 3 : 4)
             writer.bulk(delivery.pattern != nil ? "pmessage" : delivery.message.isSharded ? "smessage" : "message")
             if let pattern = delivery.pattern { writer.bulk(pattern) }

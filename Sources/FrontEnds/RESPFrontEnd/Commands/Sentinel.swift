@@ -7,10 +7,19 @@ import SynclineRESP
 import SynclineRedisCommands
 import SynclineServices
 
-/// The node as a Redis Sentinel.
-extension RESPConnectionHandler {
+/// The node as a Redis Sentinel, to one client.
+///
+/// It keeps nothing between commands. A node that is stranded or knows no master names none: the connection closes
+/// unanswered, so that the client asks the next Sentinel.
+struct Sentinel {
+    let services: RESPServices
+    let caller: Caller
+    let isAtReplicaPort: Bool
+
+    private var failover: FailoverBoard { services.configuration.failover }
+
     /// It is nil until the named node is known.
-    var sentinelView: SentinelView? {
+    private var view: SentinelView? {
         failover.namedAddress.flatMap { HostPort($0) }.map { named in
             let members = services.node(as: caller.accessContext).sentinels()
             return SentinelView(services.configuration, master: named, members: members)
@@ -18,8 +27,8 @@ extension RESPConnectionHandler {
     }
 
     /// The section of `INFO`. Programs such as Ray ask for the master until they reach a server that has none.
-    var sentinelInfo: String {
-        guard !isAtReplicaPort, let view = sentinelView, !view.isMaster else { return "" }
+    var info: String {
+        guard !isAtReplicaPort, let view, !view.isMaster else { return "" }
         return view.info(isStranded: failover.isStranded)
     }
 
@@ -32,7 +41,7 @@ extension RESPConnectionHandler {
     }
 
     /// Whether a client may send the command without a login, because Sentinel's clients need it.
-    func isOpenAtSentinel(_ id: CommandID, _ command: RESPCommand) -> Bool {
+    func isOpen(to id: CommandID, _ command: RESPCommand) -> Bool {
         guard services.configuration.isSentinelOpen, caller.login.kind == .nobody else { return false }
         let word = command.count > 1 ? command.text(1).uppercased() : ""
         switch id {
@@ -44,8 +53,7 @@ extension RESPConnectionHandler {
         }
     }
 
-    func role() {
-        guard !failover.isStranded else { return closeUnanswered() }
+    func describeRole(into writer: inout RESPWriter) {
         if let master = followedMaster {
             writer.array(5)
             writer.bulk("slave")
@@ -60,13 +68,22 @@ extension RESPConnectionHandler {
         writer.array(0)
     }
 
-    func sentinel(_ command: RESPCommand) {
+    /// Returns the message for the channel of failovers.
+    func announcement(from old: String, to new: String) -> String {
+        let addresses = [old, new].compactMap { HostPort($0) }.map { " \($0.host) \($0.port)" }
+        return services.configuration.sentinelName + addresses.joined()
+    }
+
+    /// Returns nil if the command must stay unanswered.
+    func view(for command: RESPCommand) -> SentinelView? {
+        !failover.isStranded || command.text(1).uppercased() == "CKQUORUM" ? view : nil
+    }
+
+    func answer(_ command: RESPCommand, from view: SentinelView, into writer: inout RESPWriter) throws {
         let word = command.text(1).uppercased()
-        guard !failover.isStranded || word == "CKQUORUM", let view = sentinelView else { return closeUnanswered() }
-        seat.stay()
         guard command.count == 2 || command.text(2) == services.configuration.sentinelName else {
-            return word == "GET-MASTER-ADDR-BY-NAME"
-                ? writer.nullArray() : writeError("ERR No such master with that name")
+            guard word == "GET-MASTER-ADDR-BY-NAME" else { throw RedisError("No such master with that name") }
+            return writer.nullArray()
         }
         switch word {
         case "GET-MASTER-ADDR-BY-NAME": view.describeAddress(into: &writer)
@@ -76,31 +93,20 @@ extension RESPConnectionHandler {
             view.describeMaster(into: &writer)
         case "SENTINELS": view.describeOthers(into: &writer)
         case "MYID": writer.bulk(view.id)
-        case "CKQUORUM":
-            do { try writer.simple(view.checkQuorum(isStranded: failover.isStranded)) } catch { writeError(error.line) }
-        case "FAILOVER": forceFailover()
-        default: offerReplica(view, to: command)
+        case "CKQUORUM": writer.simple(try view.checkQuorum(isStranded: failover.isStranded))
+        case "FAILOVER":
+            // As in Redis, the answer comes before the switch.
+            let name = "SENTINEL FAILOVER"
+            try caller.accessContext.require([.node(.admin)], for: name)
+            guard failover.requestFailover() else {
+                throw RedisError("No other node could be named now", code: "NOGOODSLAVE")
+            }
+            caller.accessContext.record(name, [.node(.admin)], nil)
+            writer.simple("OK")
+        default:
+            // Predis, which spells it so, asks unbidden, and would fail on a replica that calls itself master.
+            guard command.text(0) != "SENTINEL" || command.text(1) != "slaves" else { return writer.array(0) }
+            view.describeReplicas(into: &writer)
         }
-    }
-
-    private func offerReplica(_ view: SentinelView, to command: RESPCommand) {
-        // Predis, which spells it so, asks unbidden, and would fail on a replica that calls itself master.
-        guard command.text(0) != "SENTINEL" || command.text(1) != "slaves" else { return writer.array(0) }
-        view.describeReplicas(into: &writer)
-    }
-
-    /// As in Redis, the answer comes before the switch.
-    private func forceFailover() {
-        let name = "SENTINEL FAILOVER"
-        guard isAllowed(name, [.node(.admin)]) else { return }
-        guard failover.requestFailover() else { return writeError("NOGOODSLAVE No other node could be named now") }
-        caller.accessContext.record(name, [.node(.admin)], nil)
-        writer.simple("OK")
-    }
-
-    /// No later reply may take this one's place, even if closing has begun.
-    private func closeUnanswered() {
-        replies.removeWaiting(from: 0)
-        close(afterError: nil)
     }
 }
