@@ -233,6 +233,21 @@ struct CommitCoordinatorTests {
         #expect(desk.results == [.read([line(6), line(7)])])
     }
 
+    @Test("reads without lines are confirmed by shared holds, and without the log", arguments: [UInt64(1), 2])
+    func withoutLines(version: UInt64) {
+        var desk = Desk()
+        var reads = CacheTransaction(Desk.keys.map { TransactionStep($0, if: line(1).condition) })
+        reads.lacksLines = true
+        desk.begin(.commit(reads, .replicated))
+        #expect(desk.sent == "share 0, share 1" && desk.effects.calls.isEmpty)
+        desk.answer(shared(1), shared(version))
+        #expect(desk.sent == "confirm 0, confirm 1" && desk.results.isEmpty)
+        desk.answer(.confirmed, .confirmed)
+        let unchanged = StepOutcome([], line(1).version)
+        #expect(desk.results == [version == 1 ? .committed([unchanged, unchanged]) : .conflict(Desk.keys[1])])
+        #expect(desk.sent == "" && desk.coordinator.isIdle)
+    }
+
     @Test("a commit's patience bounds its preparation, and not its decision")
     func patience() {
         var desk = Desk()

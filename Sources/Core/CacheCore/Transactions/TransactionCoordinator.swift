@@ -89,6 +89,7 @@ package struct TransactionCoordinator: Sendable {
             refusal = commit.validate()
             job.isLarge = !commit.fitsEntries(of: configuration.entry, in: layout)
             (job.goal, job.keys) = (.commit(durability), commit.steps.map(\.key))
+            if commit.lacksLines { job.isBusy = job.keys.map { _ in true } }
             job.steps = commit.markedSteps(isHeld: !job.held.isEmpty && !configuration.isWrittenBack)
         case .consistentRead(let keys): job.read(keys)
         case .hold(let keys):
@@ -243,6 +244,9 @@ package struct TransactionCoordinator: Sendable {
         switch job.goal {
         case .commit where job.isLarge: return beginPieces(&job, now, &effects)
         case .commit where !job.held.isEmpty || job.keys.count > 1 && job.writes: return attempt(&job, now, &effects)
+        case .commit where !job.isBusy.isEmpty:
+            job.values = Array(repeating: LineData(value: nil, version: .zero), count: job.keys.count)
+            return share(&job, inOrder: false, now, &effects)
         case .commit(let durability):
             guard let payload = job.singleWrite else {
                 if job.steps[0].operations.contains(where: { $0.isOfCollection }) {

@@ -61,7 +61,7 @@ struct TransactionJob: Sendable {
     var values: [LineData] = []
     /// The number of keys that the present collect has asked for, and of bytes that it has got.
     var collected = (keys: 0, bytes: 0)
-    /// For each key, whether it has changed between two collects.
+    /// For each key, whether it gets a shared hold, as one does that has changed between two collects.
     var isBusy: [Bool] = []
     /// Whether the values of the busy keys are of one moment, so that the present collect leaves them out.
     var skipsBusyKeys = false

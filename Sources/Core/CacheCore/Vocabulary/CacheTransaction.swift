@@ -17,6 +17,8 @@ package struct CacheTransaction: Sendable, Equatable {
     package var defersExpiry = false
     /// Whether its outcome is still asked for after `unknown`, so that what its pops have taken can be put back.
     package var hasPops: Bool = false
+    /// Whether it only reads, and its node lacks the lines of more keys than a collect asks for at a time.
+    package var lacksLines: Bool = false
 
     package init(_ steps: [TransactionStep]) { self.steps = steps }
 

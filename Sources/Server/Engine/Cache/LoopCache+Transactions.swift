@@ -32,8 +32,11 @@ extension LoopCache {
         }
         guard !commit.hasPops else { return commitPops(commit, through: hold, options, completion: completion) }
         let deadline = deadline(after: options.timeout)
-        counts.writes += UInt64(commit.steps.count(where: \.isWrite))
-        transactions.begin(.commit(commit, durability ?? .replicated, through: hold), deadline) { result in
+        let writes = commit.steps.count(where: \.isWrite)
+        counts.writes += UInt64(writes)
+        var task = commit
+        task.lacksLines = writes == 0 && lacksManyLines(of: commit.steps)
+        transactions.begin(.commit(task, durability ?? .replicated, through: hold), deadline) { result in
             self.discardLater(commit)
             switch result {
             case .committed(let outcomes): self.awaitStore(commit, outcomes, options, deadline, completion)
@@ -43,6 +46,13 @@ extension LoopCache {
             case .read, .held: invariantFailure("a commit was answered as a read")
             }
         }
+    }
+
+    /// A collect would fetch a line for each, window after window, where shared holds take two round trips.
+    private func lacksManyLines(of steps: [TransactionStep]) -> Bool {
+        let (window, now) = (loop.context.configuration.cache.transactions.window, hitTime())
+        return steps.count > window
+            && steps.count { $0.key.bytes.withUnsafeBytes { stamp(ofHit: $0, at: now) } == nil } > window
     }
 
     /// To free a million operations at once would take most of an election's timeout.
