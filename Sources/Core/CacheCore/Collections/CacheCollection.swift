@@ -49,6 +49,7 @@ package struct CacheCollection: Sendable, Equatable {
     /// The bytes that it counts for in the store.
     package var cost: Int { Self.cost(ofBytes: bytes) }
     var savedBytes: Int { content[0].value.savedBytes }
+    var digest: UInt64 { content[0].value.digest }
     var exists: Bool { content[0].value.exists }
 
     /// The members, which a stub must not be asked for.

@@ -13,6 +13,9 @@ package struct CollectionChange: Sendable, Equatable {
     /// The inverse of each edit, if there is a result.
     var inverses: [CollectionEdit] = []
 
+    /// A comparison with nil would copy the base twice.
+    var isRelative: Bool { if case .none = base { true } else { false } }
+
     var bytes: Int { edits.reduce(base?.bytes ?? 0) { $0 + $1.bytes + 64 } }
 
     /// Returns nil if the key has no collection to begin with.
@@ -25,7 +28,7 @@ package struct CollectionChange: Sendable, Equatable {
 
     /// Makes it the sum of itself and a later change.
     mutating func append(_ later: CollectionChange) {
-        guard later.base == nil else { return self = later }
+        guard later.isRelative else { return self = later }
         edits += later.edits
         inverses += later.inverses
         expiresAt = later.expiresAt
@@ -66,7 +69,7 @@ extension CacheCurrent {
 extension CacheEffect {
     /// The change, if it has a meaning only for the collection that it was made for.
     var relativeChange: CollectionChange? {
-        if case .edit(let change) = self, change.base == nil { change } else { nil }
+        if case .edit(let change) = self, change.isRelative { change } else { nil }
     }
 
     var expiresAt: UInt64 {

@@ -155,7 +155,7 @@ extension CacheState {
         isRemembered: Bool = false,
         _ effects: inout CacheEffects
     ) {
-        guard effect != .none, let old = store.get(key, hash: key.hash)?.collection else { return }
+        guard effect.isChange, let old = store.get(key, hash: key.hash)?.collection else { return }
         if !isRemembered, history?.hasEdits(of: key) == true {
             remember(nil, with: [], [KeyChange(key: key, effect: effect)])
         }

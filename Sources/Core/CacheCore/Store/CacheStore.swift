@@ -329,5 +329,8 @@ extension CacheVersion {
 }
 
 extension CacheCollection {
-    fileprivate var recordValue: [UInt8] { withUnsafeBytes(of: (value.digest, UInt32(bytes))) { Array($0) } }
+    fileprivate var recordValue: [UInt8] {
+        invariant(!isStub, "a stub was stored in place of its collection")
+        return withUnsafeBytes(of: (digest, UInt32(bytes))) { Array($0) }
+    }
 }

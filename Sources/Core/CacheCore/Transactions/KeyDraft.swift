@@ -60,13 +60,13 @@ package struct KeyDraft {
         }
         switch change.effect {
         case .edit(let edit) where keepsEffect:
-            if edit.base != nil { source = nil }
+            if !edit.isRelative { source = nil }
             causes.note(inverses: current.apply(edit))
             if edited.isEmpty { edited = [edit] } else { edited[0].append(edit) }
             isChanged = true
             return (change.answer, true)
         case .edit(let edit):
-            if edit.base != nil {
+            if !edit.isRelative {
                 log = OperationLog()
                 if isChanged { log.append(.delete) }
                 logBytes = 0

@@ -20,9 +20,11 @@ extension RESPConnectionHandler {
         while hasMore, !isClosing, !isPushingBack {
             do throws(RESPError) {
                 while hasMore, !isClosing, !isPushingBack {
-                    takePlainCommands()
+                    // Each of these ways would parse a command of a MULTI, only to leave it.
+                    let isQueuing = transaction.isOpen
+                    if !isQueuing { takePlainCommands() }
                     guard writer.buffer.readableBytes <= Self.flushBytes || !isWritable else { break }
-                    if takePlainRun() || queuePlainSets() || takeRun() { continue }
+                    if !isQueuing, takePlainRun() || queuePlainSets() || takeRun() { continue }
                     input.holdsReads = leavesReadsInInput()
                     if input.holdsReads {
                         advance()

@@ -14,8 +14,8 @@ final class Execution {
         /// The next result of the transaction answers it.
         case committed(ReplyShape)
         /// A command that, like the next case, is answered after the transaction and by itself.
-        case local(CommandID, RESPCommand)
-        case aboutAll(CommandID, ParsedCommand)
+        indirect case local(CommandID, RESPCommand)
+        indirect case aboutAll(CommandID, ParsedCommand)
 
         /// Whether nothing of it is left to do after the transaction.
         var endsWithCommit: Bool {

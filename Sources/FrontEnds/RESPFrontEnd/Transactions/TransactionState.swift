@@ -36,10 +36,13 @@ struct TransactionState {
     }
 
     /// The commands that were read behind a MULTI, until its EXEC or DISCARD.
-    private var queued: QueuedTransaction?
+    private var queued: QueuedTransaction? {
+        didSet { isOpen = queued != nil }
+    }
+    /// It is stored, because every command asks for it and a look at `queued` costs a retain.
+    private(set) var isOpen = false
     private var watched = WatchedKeys()
 
-    @inline(__always) var isOpen: Bool { if case .some = queued { true } else { false } }
     @inline(__always) var isWatching: Bool { !watched.checks.isEmpty || watched.isBroken }
     /// The database that the last queued SELECT names.
     var selected: CacheDatabase? { queued?.selected }

@@ -121,7 +121,8 @@ final class LeaderAttempt: Batch {
     func run(on keys: any LeaderKeys) -> BatchOutcome? { run(on: keys, encodes: false) }
 
     private func run(on keys: any LeaderKeys, encodes: Bool) -> BatchOutcome? {
-        let expected = min(body.transaction.requests.count + 3, 1_024)
+        // Room for more keys than are needed would soon be one of the allocator's large and slow blocks.
+        let expected = min(body.transaction.requests.count + (body.programs.isEmpty ? 0 : 3), 1_024)
         var overlay = TransactionOverlay(on: keys, keys: expected, encryption: encryption)
         body.restart()
         body.work = 0

@@ -360,28 +360,38 @@ package struct TransactionOverlay {
         }
         let place = touch(key)
         if operation.needsCurrent { fetch(at: place) }
-        let inner = if case .collection(let inner) = operation { inner } else { CollectionOperation?.none }
-        if inner?.isWrite == false { showCollection(at: place) } else { noteWrite(needsRoom: operation.storesValue) }
+        if case .collection(let inner) = operation, !inner.isWrite {
+            showCollection(at: place)
+        } else {
+            noteWrite(needsRoom: operation.storesValue)
+        }
         if isUse { lines[place].isUsed = true }
         guard lines[place].forwarded == nil else { return forward(operation, place) }
-        let before = lines[place].draft.changedBytes
         if operation.needsCurrent, !lines[place].draft.isChanged { lines[place].isSeen = true }
-        if inner != nil, PlantedServiceBug.membersAreNoCondition.isPlanted { lines[place].isSeen = false }
+        if PlantedServiceBug.membersAreNoCondition.isPlanted, case .collection = operation {
+            lines[place].isSeen = false
+        }
         if saved != nil, saved?[place] == nil { saved?.updateValue(lines[place].draft, forKey: place) }
+        // Each look at a draft in the array would copy it.
+        var draft = exchange(&lines[place].draft, with: KeyDraft())
+        defer { lines[place].draft = draft }
+        let before = draft.changedBytes
         let answer: CacheAnswer
-        if let inner, let told = consultations.settle(inner, of: key, in: &lines[place].draft) {
+        if draft.current.collection?.isStub == true, case .collection(let inner) = operation,
+            let told = consultations.settle(inner, of: key, in: &draft)
+        {
             answer = told
         } else {
-            answer = lines[place].draft.carryOut(operation, valueBytes: valueBytes(key)).answer
+            answer = draft.carryOut(operation, valueBytes: valueBytes(key)).answer
         }
-        bytes += lines[place].draft.changedBytes - before
-        touchedBytes += lines[place].draft.current.value?.count ?? 0
-        if let inner, case .collection(let found, let isChange) = answer {
+        bytes += draft.changedBytes - before
+        touchedBytes += draft.current.value?.count ?? 0
+        if case .collection(let found, let isChange) = answer, case .collection(let inner) = operation {
             if isChange { editCount += 1 }
-            touchedBytes += inner.work(answering: found, on: lines[place].draft.current.collection)
+            touchedBytes += inner.work(answering: found, on: draft.current.collection)
             if inner.returnsMembers { hasListedMembers = true }
         }
-        return CacheWritten(answer, lines[place].draft.current.version)
+        return CacheWritten(answer, draft.current.version)
     }
 
     private mutating func noteWrite(needsRoom: @autoclosure () -> Bool) {
