@@ -31,13 +31,34 @@ def entries(cluster):
 
 
 @pytest.mark.parametrize("way", [by_script, by_multi])
-def test_300_clients_count_on_one_limiter_without_a_refusal_and_share_log_entries(cluster, way):
-    key, before = way.__name__, entries(cluster)
+def test_300_clients_count_on_one_limiter_without_a_refusal(cluster, way):
+    key = way.__name__
     with crowd(cluster, 300) as clients:
         check_count(together(clients, [way(key)] * 300, times=10))
         same(clients[0]("GET", key), "3000")
         assert clients[0]("TTL", key) > 0
-    assert 0 < entries(cluster) - before < 3000 / 4
+
+
+def across_shards(key):
+    script = "for n = 2, #KEYS do redis.call('INCR', KEYS[n]) end return redis.call('INCR', KEYS[1])"
+    return [("EVAL", script, 9, key, *(f"{key}:{number}" for number in range(8)))]
+
+
+@pytest.mark.parametrize("way", [by_script, by_multi, across_shards])
+def test_clients_that_come_together_share_log_entries(cluster, way):
+    """A node that keeps up with its clients has nothing to share, so each is paused until they have all asked."""
+    commands, answers, before = way(f"shared:{way.__name__}"), [], entries(cluster)
+    for node in cluster:
+        with crowd([node], 100) as clients:
+            together(clients, [[("PING",)]] * 100)
+            node.pause()
+            for client in clients:
+                for command in commands:
+                    client.send(*command)
+            node.resume()
+            answers += [[[client.reply() for _ in commands][-1]] for client in clients]
+    check_count(answers)
+    assert 0 < entries(cluster) - before < 300 / 4
 
 
 @pytest.mark.parametrize("key", ["local:mixed", "volatile:mixed", "mixed"])
