@@ -25,6 +25,8 @@ enum PlantedServiceBug: String, Plantable {
     case setLosesExpiry
     /// A wait that times out is answered although its pop is under way.
     case timeoutDropsPop
+    /// Nobody asks what has become of a pop of several keys whose commit got no answer in time.
+    case latePopUnfollowed
     /// A key that changes while it is being looked at is not looked at again.
     case pushDuringLookMissed
     /// A transaction takes what it has read of a collection for no condition.

@@ -213,7 +213,7 @@ package struct PlantedBug: Sendable {
             others: [.commitOrder, .exactlyOnce]
         ),
         PlantedBug(name: "reads-not-held", scenario: "commits-lag", checker: .commitOrder, seeds: 10, knownSeed: 6),
-        PlantedBug(name: "repeated-commit", scenario: "commits-lag", checker: .exactlyOnce, seeds: 100, knownSeed: 83),
+        PlantedBug(name: "repeated-commit", scenario: "commits-lag", checker: .exactlyOnce, seeds: 100, knownSeed: 14),
         PlantedBug(
             name: "conditions-ignored",
             scenario: "commits",
@@ -357,6 +357,13 @@ package struct PlantedBug: Sendable {
             knownSeed: 4
         ),
         PlantedBug(name: "late-pop-dropped", scenario: "trouble", checker: .cacheDurability, seeds: 200, knownSeed: 9),
+        PlantedBug(
+            name: "late-pop-unfollowed",
+            scenario: "trouble",
+            checker: .cacheDurability,
+            seeds: 200,
+            knownSeed: 7
+        ),
         PlantedBug(name: "answered-before-messages", scenario: "trouble", checker: .channels, seeds: 200, knownSeed: 4),
         PlantedBug(
             name: "sweep-removes-names-first",

@@ -381,7 +381,7 @@ final class Round {
             transaction.steps[place].condition = .always
         }
         let popped = body.transaction.lonePops.isEmpty ? [] : members.popped
-        transaction.hasPops = !popped.isEmpty
+        transaction.hasPops = !popped.isEmpty && !PlantedServiceBug.latePopUnfollowed.isPlanted
         runner.commit(transaction, timeout: members.commitTime) { [self] result in
             guard !hasEnded else {
                 if case .committed = result { popped.forEach(service.port.putBack) }
