@@ -114,6 +114,17 @@ struct TransactionPieceTests {
         }
     }
 
+    @Test("a hold does not wait for its own earlier request, which a change of leader may have repeated")
+    func repeatedHold() {
+        var world = LoneHome()
+        let (id, rival) = (TransactionID(origin: 1, number: 1), TransactionID(origin: 3, number: 1))
+        let keys = [CacheKey("a"), CacheKey("b")].sorted().map { HeldKey($0, isWritten: true) }
+        world.send(.hold(rival, [keys[1]], waits: true, reads: false))
+        for _ in 0..<2 { world.send(.hold(id, keys, waits: true, reads: false)) }
+        world.send(.release(rival))
+        #expect(world.home.transactions.groups.values.map(\.isHeld) == [true])
+    }
+
     @Test("a home keeps all pieces of a hold, until a commit takes them over or they end", arguments: 0..<3)
     func heldPieces(ending: Int) {
         var world = LoneHome()

@@ -44,6 +44,9 @@ extension CacheHome {
             else { break }
             return effects.answers.append((call.id, .answer(.crowded)))
         case .share(let id, _, _): endHold(id, context, &effects)
+        // The request that it replaces was answered by the last leader, but may have been repeated to this one.
+        case .hold(let id, let keys, waits: true, _) where transactions.hasHold(id, from: keys.first?.key):
+            endHold(id, context, &effects)
         case .hold, .commit, .decide: break
         case .finish, .outcome, .confirm, .renew: return
         }

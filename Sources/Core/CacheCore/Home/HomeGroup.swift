@@ -134,6 +134,11 @@ struct HomeTransactions: Sendable {
     /// FLUSHALL waits for what is prepared, and nothing more is prepared meanwhile.
     var isClearWanted = false
 
+    /// Returns whether a request of the transaction's hold begins with this key. Each further piece has higher keys.
+    func hasHold(_ id: TransactionID, from key: CacheKey?) -> Bool {
+        holds[id]?.contains { groups[$0]?.keys.first?.key == key } == true
+    }
+
     /// Whether the transaction holds keys here, or has prepared some.
     func isUnderWay(_ id: TransactionID) -> Bool { holds[id] != nil || prepared[id] != nil }
 }
