@@ -266,6 +266,8 @@ package final class EncryptingCachePort: CachePort {
 
     package var sharesLines: Bool { inner.sharesLines }
 
+    package var countedHits: Int { inner.countedHits }
+
     package func discount(hits: Int) { inner.discount(hits: hits) }
 
     package func stamp(ofHit key: UnsafeRawBufferPointer, at now: Instant) -> HitStamp? {

@@ -26,7 +26,10 @@ package protocol CachePort: AnyObject {
     /// Whether another loop may change the lines between two hits.
     var sharesLines: Bool { get }
 
-    /// Takes hits out of the statistics, because their request begins anew.
+    /// The hits that this loop has counted so far.
+    var countedHits: Int { get }
+
+    /// Takes hits that this loop has just counted out of the statistics, because their request begins anew.
     func discount(hits: Int)
 
     /// Keeps the keys from being evicted soon. Reads do not do so by themselves, since some only look at a key.

@@ -105,6 +105,8 @@ final class CacheModelPort: CachePort {
         hasHits || lines?.contains(CacheKey([UInt8](key))) == true
     }
 
+    var countedHits: Int { hits }
+
     func discount(hits count: Int) { hits -= count }
 
     func stamp(ofHit key: UnsafeRawBufferPointer, at now: Instant) -> HitStamp? {

@@ -23,14 +23,10 @@ extension RESPConnectionHandler {
         if order.bytes > 0 { replies.promise(number, bytes: order.bytes) }
         flights.begin(call.request)
         if pipelineOrder != .relaxed, needsOrder(call) { flights.noteOrdered() }
-        if batches.prefetches > 0,
-            case let hits = call.request.readKeys.count(where: { cache?.hasLine(of: $0) == true }), hits > 0
-        {
-            launch(call, as: id, slot: number, mayWait: order.mayWait)
-            if !replies.isInFlight(number) { discountPrefetched(hits: hits) }
-            return
-        }
+        let earlierHits = batches.prefetches > 0 ? cache?.countedHits : nil
         launch(call, as: id, slot: number, mayWait: order.mayWait)
+        // The keys do not tell the hits. One may be named twice, or the command may be refused before it looks.
+        if let earlierHits, let cache { discountPrefetched(hits: cache.countedHits - earlierHits) }
     }
 
     /// Hands a command that counts as in flight to the services.

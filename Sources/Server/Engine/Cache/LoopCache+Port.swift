@@ -20,6 +20,8 @@ extension LoopCache: CachePort {
 
     var sharesLines: Bool { loop.context.loops.count > 1 }
 
+    var countedHits: Int { Int(counts.hits) }
+
     func discount(hits: Int) { counts.hits -= UInt64(hits) }
 
     func stamp(ofHit key: UnsafeRawBufferPointer, at now: Instant) -> HitStamp? {

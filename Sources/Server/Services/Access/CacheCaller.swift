@@ -223,6 +223,8 @@ package final class CacheCaller {
         key.bytes.withUnsafeBytes { port.stamp(ofHit: $0, at: port.hitTime()) != nil }
     }
 
+    package var countedHits: Int { port.countedHits }
+
     /// Asks for the line of a key that is about to be read. That counts as its miss.
     package func prefetch(_ key: CacheKey, completion: @escaping () -> Void) {
         port.read(key, CacheReadOptions(timeout: service.timeout)) { _ in completion() }
