@@ -147,6 +147,20 @@ struct RESPServerTests {
         }
     }
 
+    @Test("a client that sends a long pipeline before it reads gets every answer", arguments: [false, true])
+    func sendsFirst(closes: Bool) async throws {
+        try await withServer(ports: LoopPorts()) { _, port in
+            let client = try await RawConnection(port: port, autoRead: false)
+            let texts = (0..<600).map { "\($0)" + String(repeating: "x", count: 50_000) }
+            try await client.send(texts.map { "ECHO \($0)\r\n" }.joined() + (closes ? "" : "QUIT\r\n"))
+            if closes { try await client.channel.close(mode: .output) }
+            try await client.channel.setOption(.autoRead, value: true).get()
+            let expected = texts.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined() + (closes ? "" : "+OK\r\n")
+            let isWhole = try await client.untilClosed() == expected
+            #expect(isWhole)
+        }
+    }
+
     @Test("a client that closes its sending side gets every byte of its answers")
     func halfClosed() async throws {
         try await withServer(ports: LoopPorts()) { _, port in

@@ -87,7 +87,7 @@ extension RESPConnectionHandler {
                 return
             }
         }
-        guard closing.lingers, !input.hasEnded else { return context.close(promise: nil) }
+        guard closing.lingers, !input.hasEnded, !readAhead.endsInput else { return context.close(promise: nil) }
         // Nothing that the client still says counts, so its messages are free for others.
         pushes?.endSubscriptions()
         context.close(mode: .output).assumeIsolated().whenFailure { _ in self.context?.close(promise: nil) }

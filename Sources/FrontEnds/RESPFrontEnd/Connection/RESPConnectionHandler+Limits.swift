@@ -44,6 +44,7 @@ extension RESPConnectionHandler {
             takeCommands()
             notePartialFrame()
         }
+        if !readAhead.isEmpty { takeReadAhead() }
         if !isPushingBack, input.releaseRead() { context?.read() }
     }
 
@@ -63,7 +64,7 @@ extension RESPConnectionHandler {
             $0.commands &+= answered
             $0.watches = watchCount
             transaction.describe(in: &$0)
-            $0.inputBytes = input.parser.bufferedBytes + replies.commandBytes
+            $0.inputBytes = input.parser.bufferedBytes + replies.commandBytes + readAhead.bytes
             $0.outputBytes = output.blockedSince == nil ? 0 : unsentBytes
         }
     }

@@ -53,6 +53,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     /// Whether it begins no command until the loop has read its other sockets.
     var isGivingWay = false
     var writer = RESPWriter()
+    var readAhead = ReadAhead()
     var output = ConnectionOutput()
     var closing = Closing()
     var tally = CommandTally()
@@ -130,6 +131,10 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         guard !isClosing else { return }
         let bytes = unwrapInboundIn(data)
         tally.inputBytes += bytes.readableBytes
+        guard readAhead.isEmpty, !readAhead.isReading else {
+            readAhead.append(bytes, budget: budget)
+            return takeReadAhead()
+        }
         input.append(bytes, at: context.eventLoop.now)
         takeCommands()
     }
@@ -149,6 +154,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
             if output.hasBacklog { scheduleBacklog() } else { resumeOutput() }
         } else {
             output.blockedSince = context.eventLoop.now
+            scheduleReadAhead()
         }
         noteUnsentBytes()
         context.fireChannelWritabilityChanged()
@@ -163,7 +169,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         case ConnectionEvent.invalidated(let key, let principal):
             if principal == caller.login.name, caller.login.kind != .nobody { receive(invalidated: key) }
         case ConnectionEvent.loginEnded: if caller.login.ended.isFired { dismiss(Problem.loginEnded.line) }
-        case ChannelEvent.inputClosed: endInput()
+        case ChannelEvent.inputClosed: if readAhead.isEmpty { endInput() } else { readAhead.endsInput = true }
         default: context.fireUserInboundEventTriggered(event)
         }
     }
@@ -174,7 +180,9 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     }
 
     package func read(context: ChannelHandlerContext) {
-        if isPushingBack, !isClosing { input.withholdRead() } else { context.read() }
+        let mustWait = isPushingBack && !isClosing
+        readAhead.isReading = mustWait && mayReadAhead
+        if mustWait, !readAhead.isReading { input.withholdRead() } else { context.read() }
     }
 
     // MARK: Life
@@ -212,6 +220,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     private func end() {
         closing.end()
         input.releaseBudget()
+        readAhead = ReadAhead()
         window = WindowShare()
         for charge in output.removeAll() { logIfSlow(charge) }
         transaction = TransactionState()
