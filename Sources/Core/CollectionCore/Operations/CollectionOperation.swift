@@ -11,7 +11,7 @@ package struct CollectionOperation: Sendable, Equatable {
         /// A removal that answers with the members or with their number.
         case remove(Selection, returnsMembers: Bool)
         /// The next `slice` of a collection that is being copied, from feature level 7 on.
-        case extend(CollectionValue)
+        indirect case extend(CollectionValue)
 
         // Of members with names.
         case values(of: [[UInt8]])

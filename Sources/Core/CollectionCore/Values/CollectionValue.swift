@@ -92,7 +92,9 @@ package struct CollectionValue: Sendable, Equatable {
     }
 
     func withValue<Result>(of name: [UInt8], _ body: (Bytes) -> Result) -> Result? {
-        type == .sortedSet
+        // Each write of a new key asks this, and need not make an item for it.
+        guard count > 0 else { return nil }
+        return type == .sortedSet
             ? index.find(Layout.hashed.item(name: name), body)
             : items.find(type.layout.item(name: name), body)
     }
