@@ -12,6 +12,8 @@ package struct KeyDraft {
     /// The operations that have made the key's collection, which are sent in place of a summary, and their bytes.
     private var log = OperationLog()
     private var logBytes = 0
+    /// Whether the home can be sent the operations on parts of its string, which it cannot do to ciphertext.
+    package var sendsParts: Bool = false
     /// The home's copy with those operations, while the draft has only a stub.
     private var copy: DraftTicket?
     /// Whether it keeps its `effect` and `causes` in place of its `operations`, as it does at the home itself.
@@ -19,8 +21,8 @@ package struct KeyDraft {
     /// The sum of the changes of a collection, as one element or none.
     private var edited: [CollectionChange] = []
     private(set) var causes: ChangeCauses = []
-    /// The key from which it has its value, if that has not been replaced since.
-    package var source: CacheKey?
+    /// The key with whose stored value it began, if that has not been replaced since.
+    private(set) var source: CacheKey?
 
     package init(
         value: [UInt8]? = nil,
@@ -35,7 +37,9 @@ package struct KeyDraft {
     /// The bytes that its change sends to the home.
     package var changedBytes: Int { !isChanged ? 0 : current.collection == nil ? current.value?.count ?? 0 : logBytes }
 
-    package var operations: [CacheOperation] { current.collection == nil ? [summary(if: .always)] : log.operations }
+    package var operations: [CacheOperation] {
+        current.collection == nil && !(sendsParts && isChanged) ? [summary(if: .always)] : log.operations
+    }
 
     /// What the operations have made of the key, with the time that is left in place of its expiry.
     var effect: CacheEffect {
@@ -66,6 +70,7 @@ package struct KeyDraft {
             isChanged = true
             return (change.answer, true)
         case .edit(let edit):
+            sendsParts = false
             if !edit.isRelative {
                 log = OperationLog()
                 if isChanged { log.append(.delete) }
@@ -81,9 +86,22 @@ package struct KeyDraft {
             (current.value, current.expiresAt) = (value, end)
             if case let new = operation.expiryChange, new != .keep { expiry = new }
         }
+        if sendsParts { notePart(operation) }
         current.collection = nil
         isChanged = true
         return (change.answer, true)
+    }
+
+    /// Notes that it has just been given the value of that key's draft, so that its effect need not carry the value.
+    package mutating func derive(from other: KeyDraft, of key: CacheKey) {
+        guard keepsEffect else { return }
+        guard other.isChanged, current.collection != nil, var change = other.edited.first else {
+            return source = other.source ?? key
+        }
+        guard other.source != nil || change.isRelative else { return }
+        change.expiresAt = current.expiresAt
+        source = other.source ?? key
+        edited = [change]
     }
 
     private func evaluate(_ operation: CacheOperation) -> CacheChange {
@@ -99,6 +117,23 @@ package struct KeyDraft {
         // A changed value has no version until the home gives it one, so no condition on a version holds of it.
         if isChanged { standing.version = CacheVersion(index: .max, minor: .max) }
         return operation.evaluate(standing, now: 0)
+    }
+
+    /// Each replica copies the string for each operation, so many of them cost more than its new value.
+    private static let mostParts: Int = 32
+
+    /// Keeps a small change of a long string. After any other, the home is sent the whole value.
+    private mutating func notePart(_ operation: CacheOperation) {
+        let length = current.value?.count ?? 0
+        logBytes += operation.argumentBytes + 32
+        sendsParts =
+            length >= StringPatch.shortestValue && logBytes < length / 2 && log.operations.count < Self.mostParts
+        switch operation {
+        case .append, .setRange, .bitField, .raise: if sendsParts { log.append(operation) }
+        // The home's clock must not judge the condition again.
+        case .expire(let new, _, _): if sendsParts { log.append(.expire(new, condition: .always, wantsValue: false)) }
+        default: sendsParts = false
+        }
     }
 
     /// Notes a change of the collection.

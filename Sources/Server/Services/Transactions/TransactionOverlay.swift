@@ -140,6 +140,7 @@ package struct TransactionOverlay {
             collection: read.collection
         )
         draft.keepsEffect = source != nil
+        draft.sendsParts = source == nil && read.collection == nil && encryption?.covers(lines[place].key) != true
         if sweep?.isRemoved(lines[place].key) == true { draft = KeyDraft() }
         // A rollback must not bring back the draft from before the key was known.
         if saved?.isEmpty == false, saved?[place]?.isChanged == false { saved?[place] = draft }
@@ -290,9 +291,9 @@ package struct TransactionOverlay {
             if !move.keepsSource { renamedBytes = max(renamedBytes, whole.value.bytes) }
         }
         let wasAdding = beginsByAdding
-        let isOriginal = !lines[touch(move.source)].draft.isChanged
+        let original = lines[touch(move.source)].draft
         let written = write(move.target, operation)
-        if written.answer == .done, isOriginal { lines[touch(move.target)].draft.source = move.source }
+        if written.answer == .done { lines[touch(move.target)].draft.derive(from: original, of: move.source) }
         if !move.keepsSource { beginsByAdding = wasAdding }
         if written.answer == .done, !move.keepsSource {
             _ = write(move.source, .remove(condition: .always, wantsOld: false))
