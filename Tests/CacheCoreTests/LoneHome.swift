@@ -17,6 +17,8 @@ struct LoneHome {
     var room = StoreRoom()
     var hasPeers = false
     private(set) var lastNotice: CacheNotice?
+    private(set) var replies: [(id: RequestID, reply: TransactionReply)] = []
+    private(set) var resumedCount = 0
     private(set) var calls: UInt64 = 0
 
     var context: HomeContext {
@@ -57,6 +59,8 @@ struct LoneHome {
             if !isLogFull { unapplied.append((index, proposal.command)) }
             home.placed(proposal, at: isLogFull ? nil : index, context, into: &effects)
         }
+        replies += effects.answers
+        resumedCount += effects.resumed.count
     }
 
     mutating func tick() { step { $0.tick($1, into: &$2) } }
@@ -71,11 +75,11 @@ struct LoneHome {
         }
     }
 
-    mutating func send(_ request: TransactionRequest) {
+    mutating func send(_ request: TransactionRequest, settles: Bool = true) {
         calls += 1
         let call = TransactionCall(id: RequestID(origin: 2, number: calls), from: Self.member.node, request)
         step { $0.receive(call, known: nil, $1, into: &$2) }
-        settle()
+        if settles { settle() }
     }
 
     mutating func apply(_ command: CacheCommand) {

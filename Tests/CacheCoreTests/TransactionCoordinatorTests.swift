@@ -86,6 +86,64 @@ struct CommitCoordinatorTests {
         #expect(desk.results == [.committed([outcome, outcome])] && desk.sent == "" && desk.coordinator.isIdle)
     }
 
+    /// Returns the hold of a prefix that both shards have closed.
+    private func closedPrefix(_ desk: inout Desk) throws -> TransactionHold {
+        func lent() throws -> TransactionHold {
+            guard case .held(let hold, _)? = desk.effects.completed.popLast()?.result else { throw NoHold() }
+            return hold
+        }
+        desk.begin(.lockPrefix(KeyPrefix(nil, in: .zero)))
+        #expect(desk.sent == "lockPrefix 0, renew 1")
+        desk.answer(.held([]), .ended)
+        desk.begin(.closePrefix(try lent()))
+        #expect(desk.sent == "lockPrefix 0, lockPrefix 1")
+        for _ in 0..<2 { desk.answer(.shared(HoldStamp(epoch: .none, number: 1), [])) }
+        return try lent()
+    }
+
+    private struct NoHold: Error {}
+
+    @Test("a listed prefix is confirmed between the last piece and the decision", arguments: [true, false])
+    func prefix(hasStood: Bool) throws {
+        var desk = Desk()
+        var commit = CacheTransaction([Desk.both.steps[1]])
+        commit.prefix = try closedPrefix(&desk)
+        desk.begin(.commit(commit, .replicated))
+        desk.effects.send.removeAll { $0.request == .renew($0.request.id) }
+        #expect(desk.sent == "piece 1")
+        desk.answer(Desk.done)
+        #expect(desk.sent == "confirm 0, confirm 1")
+        desk.answer(.confirmed, hasStood ? .confirmed : .crowded)
+        #expect(desk.sent == (hasStood ? "decide 1" : "finish 1") && desk.coordinator.prefixCount == 0)
+        #expect(desk.results == (hasStood ? [] : [TransactionCoordinator.lostPrefix]))
+    }
+
+    @Test("a prefix is kept while its caller lists, and is given back when the caller's time is up")
+    func lentPrefix() throws {
+        var desk = Desk()
+        var commit = CacheTransaction([])
+        commit.prefix = try closedPrefix(&desk)
+        desk.pass(300)
+        #expect(desk.sent == "renew 0, renew 1")
+        desk.effects.send = []
+        desk.pass(5_000)
+        #expect(desk.sent == "release 0, release 1" && desk.coordinator.isIdle)
+        desk.begin(.commit(commit, .replicated))
+        #expect(desk.results == [TransactionCoordinator.lostPrefix])
+    }
+
+    @Test("a commit that meets a prefix lock waits for its end without any key")
+    func locked() {
+        var desk = Desk()
+        desk.begin(.commit(Desk.both, .replicated))
+        desk.answer(.held([]), .crowded, .ended, .held([]), .crowded)
+        #expect(desk.sent == "wait 1")
+        desk.answer(.locked(Desk.keys[1]))
+        #expect(desk.sent == "release 0, release 1, awaitUnlock 1")
+        desk.answer(.ended, .ended, .ended)
+        #expect(desk.sent == "hold 0, hold 1" && desk.results.isEmpty)
+    }
+
     @Test("a hold asks all shards at once, waits in the lowest crowded one without the higher ones, and asks again")
     func crowdedHold() {
         var desk = Desk { $0.shardCount = 4 }

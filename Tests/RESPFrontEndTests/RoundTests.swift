@@ -221,6 +221,16 @@ struct RoundTests {
         #expect(try heard(talks) == [":3/", ":2/"])
     }
 
+    @Test("a transaction locks one prefix for all its listings, and its commit confirms that")
+    func prefixes() throws {
+        let talk = try CacheTalk()
+        let heard = try talk.say("MULTI|KEYS job:1:*|KEYS job:1:a*|KEYS job:2:*|EXEC") + talk.heardLater()
+        #expect(heard.hasSuffix("*3/*0/*0/*0/"))
+        let locked = ["job:1:*", "job:*"].map { KeyPrefix(KeyPattern(Array($0.utf8)), in: .zero) }
+        #expect(talk.cache.lockedPrefixes == locked && talk.cache.openHolds.isEmpty)
+        #expect(talk.cache.commits.map { $0.prefix != nil } == [true])
+    }
+
     @Test("a member that turns out to wait for Redis leaves alone")
     func burdensome() throws {
         let talk = try CacheTalk()

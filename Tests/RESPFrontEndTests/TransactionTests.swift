@@ -66,8 +66,10 @@ struct TransactionTests {
         let talk = try CacheTalk()
         talk.cache.holds = true
         #expect(try talk.say("INCR a") + talk.say("MULTI|INCR a|DBSIZE|EXEC|INCR b") == "")
+        // The listing makes it begin anew, under a prefix lock.
         for (call, heard) in [
-            ("write a", ":1/" + opening(2)), ("hold a b", ""), ("count", ""), ("commit a b", "*2/:2/:1/:1/"),
+            ("write a", ":1/" + opening(2)), ("hold a b", ""), ("hold a b", ""), ("count", ""),
+            ("commit a b", "*2/:2/:1/:1/"),
         ] {
             try #require(talk.cache.held.map(\.text) == [call])
             talk.cache.complete()

@@ -123,6 +123,7 @@ struct SearchPlan: CustomTestStringConvertible {
             reaches: [.batchRan, .batchesShared, .writeJoined, .pipelineShared, .commitKeysHeld]
         ),
         Self("listings", seeds: 12, reaches: [.keysListed, .writeJoined]),
+        Self("prefix-locks", seeds: 12, reaches: [.prefixListed]),
         Self("flushes", seeds: 8, reaches: [.flushedAtOnce, .commitDecided]),
         Self("no-lines", seeds: 8, reaches: [.commitDecided]),
         Self("readers", reaches: [.shareConfirmed]),

@@ -51,6 +51,17 @@ struct TransactionFormatTests {
         return try reader.read()
     }
 
+    @Test("a prefix lock comes back as it was, however long its pattern")
+    func prefix() throws {
+        let prefix = KeyPrefix(KeyPattern(Array(repeating: 97, count: 1_000)), in: CacheDatabase.all[3])
+        let requests = [false, true].map { TransactionRequest.lockPrefix(id, prefix, closes: $0) }
+        #expect(try reread(requests) == requests)
+        let (request, answer) = (
+            TransactionRequest.awaitUnlock(id, CacheKey("a")), TransactionAnswer.locked(CacheKey("a"))
+        )
+        #expect(try reread(request) == request && reread(answer) == answer)
+    }
+
     @Test("pieces, renewals and overdrafts come back as they were, and older nodes are not sent them")
     func pieces() throws {
         var step = steps[0]

@@ -203,6 +203,18 @@ package final class EncryptingCachePort: CachePort {
         inner.hold(keys, timeout: timeout) { self.open(keys, $0, completion: completion) }
     }
 
+    package func lock(_ prefix: KeyPrefix, timeout: Interval, completion: @escaping (ConsistentReadResult) -> Void) {
+        inner.lock(prefix, timeout: timeout, completion: completion)
+    }
+
+    package func close(
+        _ prefix: TransactionHold,
+        timeout: Interval,
+        completion: @escaping (ConsistentReadResult) -> Void
+    ) {
+        inner.close(prefix, timeout: timeout, completion: completion)
+    }
+
     package func peek(_ keys: [CacheKey], maxBytes: Int, timeout: Interval, completion: @escaping ([LineData?]) -> Void)
     {
         inner.peek(keys, maxBytes: maxBytes, timeout: timeout) { [values] found in

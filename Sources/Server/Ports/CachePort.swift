@@ -75,6 +75,13 @@ package protocol CachePort: AnyObject {
     /// Reads the keys as `TransactionTask.hold` says. Whoever gets a hold must end it by `commit` or `release`.
     func hold(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (ConsistentReadResult) -> Void)
 
+    /// Waits for the prefix's turn, as `TransactionTask.lockPrefix` says. The hold is ended by `release`. There is none
+    /// while the cluster has nodes of the previous release.
+    func lock(_ prefix: KeyPrefix, timeout: Interval, completion: @escaping (ConsistentReadResult) -> Void)
+
+    /// Keeps writers from a locked prefix. The result has the hold that takes the place of this one.
+    func close(_ prefix: TransactionHold, timeout: Interval, completion: @escaping (ConsistentReadResult) -> Void)
+
     func release(_ hold: TransactionHold)
 
     /// Keeps the hold for so much longer, as long as further renewals follow within a second or two.

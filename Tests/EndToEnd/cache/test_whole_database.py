@@ -5,17 +5,31 @@ import contextlib
 
 import pytest
 
-from harness import Cluster, same
+from harness import HOST, Cluster, same
 from support.certificates import settled
+from support.crowd import crowd, together
 from support.growth import begun
+from support.redis_server import redis_server
 
 TAKE = "if #redis.call('KEYS', ARGV[1] .. '*') < 3 then return redis.call('SET', KEYS[1], 1) end"
+CLEAR = """
+local listed, busy = 0, 0
+for _, key in ipairs(redis.call('KEYS', 'item:*')) do
+    if key == 'item:busy' then busy = redis.call('GET', key) + 0 else listed = listed + 1 end
+    redis.call('DEL', key)
+end
+local named = redis.call('SCARD', KEYS[1])
+redis.call('DEL', KEYS[1])
+return {listed, named, busy}
+"""
+LAYOUTS = ["gathered", "spread", "backed"]
 SCAN = "return redis.call('SCAN', ARGV[1], 'MATCH', 'page:*', 'COUNT', 7)"
 
 
 @contextlib.contextmanager
-def running(key_shards):
-    with Cluster(3, flags=["--shards", 4, "--key-shards", key_shards]) as cluster:
+def running(key_shards, *flags):
+    with Cluster(3, flags=["--shards", 4, "--key-shards", key_shards, *flags]) as cluster:
+        cluster[1].flags += ["--io-threads", 2]
         cluster.start()
         begun(cluster)
         settled(cluster)
@@ -34,15 +48,39 @@ def spread():
         yield cluster
 
 
-def test_no_key_is_created_between_a_listing_and_its_commit(gathered):
-    clients = [node.resp() for node in gathered for _ in range(4)]
-    writer = gathered[0].resp()
+@pytest.fixture(scope="module")
+def backed(tmp_path_factory):
+    with redis_server(tmp_path_factory.mktemp("redis")) as (port, _):
+        with running(4, "--memory", "redis", "--redis-url", f"redis://{HOST}:{port}") as cluster:
+            yield cluster
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_no_key_is_created_between_a_listing_and_its_commit(layout, request):
+    cluster = request.getfixturevalue(layout)
+    clients = [node.resp() for node in cluster for _ in range(4)]
+    writer = cluster[0].resp()
     for turn in range(10):
         for number, client in enumerate(clients):
             writer.send("SET", f"other:{turn}:{number}", 1)
             client.send("EVAL", TAKE, 1, f"slot:{turn}:{number}", f"slot:{turn}:")
         same([client.reply() for client in clients].count("OK"), 3)
         same({writer.reply() for _ in clients}, {"OK"})
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_listings_and_the_writers_of_their_keys_all_get_through(layout, request):
+    """Each writer keeps the set equal to the keys, and each script reads and removes whatever it finds."""
+    def writer(number):
+        key = f"item:{number}"
+        return [("MULTI",), ("SET", key, 1), ("SADD", "items", key), ("EXEC",), ("PING",)]
+
+    with crowd(request.getfixturevalue(layout), 12) as clients:
+        work = [[("EVAL", CLEAR, 1, "items")]] * 3 + [[("INCR", "item:busy")]] * 3 + list(map(writer, range(6)))
+        answers = together(clients, work, times=25)
+        cleared = [answer for own in answers[:3] for answer in own] + [clients[0].must("EVAL", CLEAR, 1, "items")]
+    same([answer for answer in cleared if answer[0] != answer[1]], [])
+    same(sum(answer[2] for answer in cleared), 75)
 
 
 @pytest.mark.parametrize("layout", ["gathered", "spread"])

@@ -74,6 +74,7 @@ final class CacheModelPort: CachePort {
     /// Returns what the sender of a batch is told, in its order. Without it there are no batches.
     var leader: ((any Batch) -> [BatchResult])?
     private(set) var commits: [CacheTransaction] = []
+    private(set) var lockedPrefixes: [KeyPrefix] = []
     private(set) var openHolds: Set<TransactionHold> = []
 
     init(clock: @escaping () -> UInt64 = { 1_000_000 }) { self.clock = clock }
@@ -261,6 +262,17 @@ final class CacheModelPort: CachePort {
         openHolds.insert(hold)
         let values = keys.map(data)
         deliver(Self.text("hold", keys)) { completion(.found(values, hold)) }
+    }
+
+    func lock(_ prefix: KeyPrefix, timeout: Interval, completion: @escaping (ConsistentReadResult) -> Void) {
+        lockedPrefixes.append(prefix)
+        let hold = TransactionHold(number: .max - UInt64(lockedPrefixes.count))
+        openHolds.insert(hold)
+        completion(.found([], hold))
+    }
+
+    func close(_ prefix: TransactionHold, timeout: Interval, completion: @escaping (ConsistentReadResult) -> Void) {
+        completion(.found([], prefix))
     }
 
     func release(_ hold: TransactionHold) { openHolds.remove(hold) }

@@ -129,7 +129,7 @@ extension CacheHome {
         endRun(of: member, context, &effects)
     }
 
-    /// Returns false, and does nothing, if the changes fit neither an entry nor the store at once.
+    /// Returns false, and does nothing, if the changes fit neither an entry nor the store at once, or meet a lock.
     private mutating func commit(
         _ outcome: BatchOutcome,
         of member: BatchQueue.Member,
@@ -139,6 +139,10 @@ extension CacheHome {
         _ effects: inout HomeEffects
     ) -> Bool {
         let (keys, answer) = (outcome.keys, outcome.answer)
+        guard prefixLocks.isEmpty || !keys.contains(where: { $0.change.effect.isChange && prefixLocks.blocks($0.key) })
+        else {
+            return false
+        }
         var writes: [WriteSet.Write] = []
         writes.reserveCapacity(keys.count)
         var bytes = answer.count

@@ -72,7 +72,7 @@ extension CacheHome {
             && !open.contains { isApplied(directory[$0.value]?.lineOperation) }
     }
 
-    private func isApplied(_ lineOperation: HomeOperation?) -> Bool {
+    func isApplied(_ lineOperation: HomeOperation?) -> Bool {
         if case .applied? = lineOperation?.log { return true }
         guard case .group(let id)? = lineOperation?.work.kind, case .applied? = transactions.groups[id]?.stage else {
             return false

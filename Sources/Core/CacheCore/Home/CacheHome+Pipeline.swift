@@ -35,6 +35,7 @@ extension CacheHome {
     mutating func pipeline(_ set: PlainSet, _ from: CacheMember, _ context: HomeContext) -> Bool {
         let demand = StoreDemand(bytes: set.bytes + CacheEntry.overhead)
         guard takesRequests, !barrier.isClosed, mover.serves(set.key), !uncommitted.contains(set.key),
+            prefixLocks.isEmpty || !prefixLocks.blocks(set.key),
             room.judge(demand, context) == .taken, case .new = verdicts.lookup(set.id, floor: set.floor, from: from),
             let place = directory.insertVacant(set.key)
         else { return false }

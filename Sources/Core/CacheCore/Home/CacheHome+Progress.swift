@@ -178,7 +178,10 @@ extension CacheHome {
             advanceGroups(context, &effects)
             if index == nil { resumeWaiters(context, &effects) }
         }
-        if let index { proposals.notePlaced(proposal, at: index) }
+        if let index {
+            proposals.notePlaced(proposal, at: index)
+            if !prefixLocks.isEmpty { prefixLocks.notePlaced(proposal, at: index) }
+        }
         room.notePlaced(through: proposals.lastPlaced)
         if case .commit = proposal.command, let id = proposal.id { return placed(group: id, at: index, refusal) }
         if case .slot = proposal.command { return placedMove(at: index, context, &effects) }

@@ -4,17 +4,21 @@ import SynclinePrimitives
 /// Shared holds (docs/COHERENCE.md). The groups that read a line have one line operation together, which keeps writes
 /// in the queue. Readers and writers take turns, so neither starve.
 extension CacheHome {
-    /// Ends a shared hold, and returns whether it has stood since it was answered with that stamp. A deposed home does
-    /// not know what its successor has written, so the caller has to confirm the leadership afterwards.
+    /// Ends a shared hold or a prefix lock, and returns whether it has stood since it was answered with that stamp.
+    /// A deposed home does not know what its successor has written, so the caller has to confirm the leadership
+    /// afterwards.
     package mutating func endShare(
         _ id: TransactionID,
         stamp: HoldStamp,
         _ context: HomeContext,
         into effects: inout HomeEffects
     ) -> Bool {
-        guard takesTransactions, let request = transactions.holds[id]?.first else { return false }
-        let hasStood = transactions.groups[request]?.stamp == stamp
+        guard takesTransactions else { return false }
+        let hasStood =
+            transactions.holds[id]?.first.flatMap { transactions.groups[$0]?.stamp } == stamp
+            || prefixLocks.hasStood(stamp, for: id)
         endHold(id, context, &effects)
+        if !prefixLocks.isEmpty { unlockPrefixes(context, &effects) { $0.stage == .granted(stamp) } }
         advanceGroups(context, &effects)
         return hasStood
     }

@@ -175,6 +175,11 @@ extension CacheHome {
         _ effects: inout HomeEffects
     ) -> Bool {
         guard mover.serves(key) else { return divert(work, key, &effects) }
+        if !prefixLocks.isEmpty, case .write(let write) = work.kind, prefixLocks.blocks(key) {
+            // In the line's queue it would keep the lock's own transaction from the key.
+            stall(work.from, .write(key, write), &effects)
+            return true
+        }
         if uncommitted.contains(key) { return proceedUncommitted(work, key, &line, context, &effects) }
         if barrier.isClosed, case .write(let write) = work.kind {
             // As a write set it need not wait for the listings, and does not keep them from its key.

@@ -36,6 +36,7 @@ extension CacheHome {
         case .release(let id):
             endHold(id, context, &effects)
             mover.dropParkedHolds(of: id, &effects)
+            if !prefixLocks.isEmpty { unlockPrefixes(context, &effects) { $0.id == id } }
             return effects.answers.append((call.id, .answer(.ended)))
         // The pieces that follow the first must get through, since the clearing waits for their end.
         case .prepare, .piece:
@@ -47,6 +48,10 @@ extension CacheHome {
         // The request that it replaces was answered by the last leader, but may have been repeated to this one.
         case .hold(let id, let keys, waits: true, _) where transactions.hasHold(id, from: keys.first?.key):
             endHold(id, context, &effects)
+        case .lockPrefix(_, let prefix, let closes): return lock(prefix, closes: closes, for: call, context, &effects)
+        case .awaitUnlock(_, let key):
+            if !prefixLocks.blocks(key) { effects.answers.append((call.id, .answer(.ended))) }
+            return
         case .hold, .commit, .decide: break
         case .finish, .outcome, .confirm, .renew: return
         }
@@ -62,6 +67,13 @@ extension CacheHome {
                 return
             }
         }
+        if !prefixLocks.isEmpty, case .gathering = group.stage,
+            let key = group.writtenKey(where: { prefixLocks.blocks($0) })
+        {
+            // It holds nothing elsewhere, and is given to this home again when the lock ends.
+            if case .commit(_, _, waits: true) = call.request { return }
+            group.stage = .failed(.answer(group.waits ? .locked(key) : .crowded))
+        }
         if case .share = call.request { group.stamp = HoldStamp(epoch: epoch, number: takeGid()) }
         if !call.request.isLogged, transactions.holds.modify(call.request.id, { $0.append(call.id) }) == nil {
             transactions.holds[call.request.id] = [call.id]
@@ -76,6 +88,7 @@ extension CacheHome {
     /// Must be called at the end of every step that may have freed or cleared a line.
     @inline(__always)
     mutating func advanceGroups(_ context: HomeContext, _ effects: inout HomeEffects) {
+        if !prefixLocks.isEmpty { advancePrefixLocks(context, &effects) }
         while let id = transactions.ready.popLast() { advanceGroup(id, context, &effects) }
         if barrier.isInUse { advanceListings(context, &effects) }
     }
@@ -120,7 +133,7 @@ extension CacheHome {
             // Other shards show their keys as soon as the entry is there, so no old line of these may be left by then.
             guard group.uncleared == 0 || leavesOut(.decideBeforeAcks) else { return }
             command = { .decide(id, others: others, $0) }
-        case .hold, .finish, .outcome, .release, .share, .confirm, .renew:
+        case .hold, .finish, .outcome, .release, .share, .confirm, .renew, .lockPrefix, .awaitUnlock:
             guard group.uncleared == 0 || leavesOut(.decideBeforeAcks) else { return }
             setStage(group.call.id, .held(until: context.now + configuration.holdTime))
             return answerHold(group, context, &effects)
@@ -230,6 +243,7 @@ extension CacheHome {
 
     package mutating func renewHold(_ id: TransactionID, now: Instant) {
         let end = now + configuration.holdTime
+        prefixLocks.renew(id, until: end)
         for request in transactions.holds[id] ?? [] {
             transactions.groups.modify(request) { if $0.isHeld { $0.stage = .held(until: end) } }
         }
@@ -241,6 +255,9 @@ extension CacheHome {
             guard let hold = transactions.groups[request], case .held(let limit) = hold.stage else { continue }
             if limit <= context.now || members.view.member(hold.call.from) == nil { end(hold, nil, context, &effects) }
         }
+        guard !prefixLocks.isEmpty else { return }
+        let (view, now) = (members.view, context.now)
+        unlockPrefixes(context, &effects) { $0.until <= now || view.member($0.node) == nil }
     }
 
     func leavesOut(_ rule: PlantedTransactionBug) -> Bool { configuration.leavesOut(rule) }

@@ -43,6 +43,7 @@ package struct CacheHome: Sendable {
     var uncommitted = UncommittedKeys()
     var groupCommit = GroupCommit()
     var barrier = ListingBarrier()
+    var prefixLocks = PrefixLocks()
     var flushes = FlushPauses()
     var expiries = ExpirySchedule()
     var room: RoomKeeper
@@ -158,6 +159,7 @@ package struct CacheHome: Sendable {
         uncommitted = UncommittedKeys()
         groupCommit.endEpoch()
         barrier = ListingBarrier()
+        prefixLocks = PrefixLocks()
     }
 
     mutating func forgetExpiries() {
@@ -211,7 +213,7 @@ package struct CacheHome: Sendable {
         if wasClosed { reopenIfFree(context, &effects) }
     }
 
-    private mutating func reopenIfFree(_ context: HomeContext, _ effects: inout HomeEffects) {
+    mutating func reopenIfFree(_ context: HomeContext, _ effects: inout HomeEffects) {
         guard takesRequests else { return }
         effects.wantsCallsAgain = true
         resumeStalled(context, &effects)

@@ -79,7 +79,7 @@ struct HomeGroup: Sendable {
         switch call.request {
         case .hold(_, _, let waits, _), .commit(_, _, let waits), .share(_, _, let waits), .piece(_, _, _, let waits):
             waits
-        case .prepare, .decide, .finish, .outcome, .release, .confirm, .renew: false
+        case .prepare, .decide, .finish, .outcome, .release, .confirm, .renew, .lockPrefix, .awaitUnlock: false
         }
     }
 
@@ -87,7 +87,8 @@ struct HomeGroup: Sendable {
     var isFinal: Bool {
         switch call.request {
         case .commit, .decide: true
-        case .hold, .prepare, .finish, .outcome, .release, .share, .confirm, .piece, .renew: false
+        case .hold, .prepare, .finish, .outcome, .release, .share, .confirm, .piece, .renew, .lockPrefix, .awaitUnlock:
+            false
         }
     }
 

@@ -82,9 +82,10 @@ extension TransactionCoordinator {
     {
         switch job.goal {
         case .consistentRead: return .read(job.askedValues)
-        case .hold: return .held(TransactionHold(number: job.number), job.askedValues)
+        case .hold, .prefix: return .held(TransactionHold(number: job.number), job.askedValues)
         // A change of a collection cannot be sent as a new value.
         case .commit where job.writes && job.values[0].collection != nil: return attempt(&job, now, &effects)
+        case .commit(let durability) where durability.isLogged && job.changesPart: return attempt(&job, now, &effects)
         case .commit(let durability):
             // The clock of this run stands at zero, so a time to live is a moment in it.
             var run = StepEvaluation(CacheVersion(index: .max), now: 0, wantsCauses: false)
@@ -139,6 +140,11 @@ extension TransactionCoordinator {
 }
 
 extension TransactionJob {
+    /// Whether its one step is much shorter than the string that it changes.
+    fileprivate var changesPart: Bool {
+        writes && values[0].value?.count ?? 0 >= max(StringPatch.shortestValue, 2 * steps[0].bytes)
+    }
+
     /// The transaction as one write, if it has one key, no condition, and operations that may share an entry.
     var singleWrite: WritePayload? {
         guard steps.count == 1, let step = steps.first, step.condition == .always, step.isWrite,

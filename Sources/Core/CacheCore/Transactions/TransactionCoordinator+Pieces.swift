@@ -17,19 +17,22 @@ extension TransactionCoordinator {
         job.enter(.piecing(waits: waits))
         job.renewsAt = now
         renew(&job, now, &effects)
-        return sendPiece(&job, waits: waits, &effects)
+        return sendPiece(&job, waits: waits, now, &effects)
     }
 
     /// Each piece gets the caller's whole time.
-    private mutating func sendPiece(_ job: inout TransactionJob, waits: Bool, _ effects: inout TransactionEffects)
+    private mutating func sendPiece(
+        _ job: inout TransactionJob,
+        waits: Bool,
+        _ now: Instant,
+        _ effects: inout TransactionEffects
+    )
         -> TransactionResult?
     {
         guard var pieces = job.pieces.take() else { invariantFailure("a job sends pieces that it does not have") }
         defer { job.pieces = pieces }
         guard pieces.part < job.parts.count else {
-            job.enter(.deciding)
-            send(&job, 0, .decide(job.id, others: job.prepared, []), within: job.timeout, &effects)
-            return nil
+            return job.prefix == nil ? decidePieces(&job, &effects) : take(.confirming, &job, now, &effects)
         }
         let part = pieces.part
         let (steps, number) = pieces.next(of: job.steps, at: job.parts[part].places)
@@ -48,6 +51,12 @@ extension TransactionCoordinator {
         return nil
     }
 
+    mutating func decidePieces(_ job: inout TransactionJob, _ effects: inout TransactionEffects) -> TransactionResult? {
+        job.enter(.deciding)
+        send(&job, 0, .decide(job.id, others: job.prepared, []), within: job.timeout, &effects)
+        return nil
+    }
+
     mutating func pieceAnswered(
         _ job: inout TransactionJob,
         _ reply: TransactionReply,
@@ -57,7 +66,7 @@ extension TransactionCoordinator {
     ) -> TransactionResult? {
         guard case .answer(.done(let outcomes)) = reply else { return fail(&job, reply, now, &effects) }
         guard job.pieces?.join(outcomes, to: &job.outcomes, of: job.steps) == true else { return .refused(.tooLarge) }
-        return sendPiece(&job, waits: waits, &effects)
+        return sendPiece(&job, waits: waits, now, &effects)
     }
 
     /// Begins anew and without the holds, after the pieces have met another transaction or have been dropped.
@@ -76,6 +85,10 @@ extension TransactionCoordinator {
         if job.isLarge, !job.isLent { resting[job.number] = job.renewsAt }
         for shard in job.prepared + job.held.filter({ !job.prepared.contains($0) }) {
             effects.send.append((takeNumber(), shard, .renew(job.id), configuration.renewalInterval))
+        }
+        guard let lock = job.prefix else { return }
+        for shard in allShards {
+            effects.send.append((takeNumber(), shard, .renew(lock.id), configuration.renewalInterval))
         }
     }
 }

@@ -127,6 +127,8 @@ extension TransactionCoordinator {
         _ effects: inout TransactionEffects
     ) -> TransactionResult? {
         if case .sharing(let inOrder) = job.phase { return shared(&job, part, reply, inOrder: inOrder, now, &effects) }
+        if case .locking(let step) = job.phase { return answered(step, &job, part, reply, now, &effects) }
+        if case .awaitingUnlock = job.phase { return fail(&job, reply, now, &effects) }
         if case .confirming = job.phase { return confirmed(&job, reply, now, &effects) }
         if case .piecing(let waits) = job.phase { return pieceAnswered(&job, reply, waits: waits, now, &effects) }
         if job.isLarge, job.isCommit { return decided(&job, reply, now, &effects) }
@@ -176,6 +178,11 @@ extension TransactionCoordinator {
             job.deadline = now + job.timeout
             renew(&job, now, &effects)
         case .answer(.held): break
+        case .answer(.locked(let key)):
+            giveBack(&job, &effects)
+            job.enter(.awaitingUnlock)
+            send(&job, part, .awaitUnlock(job.id, key), within: job.deadline.since(now), &effects)
+            return nil
         default: return fail(&job, reply, now, &effects)
         }
         guard job.awaited == 0 else { return nil }
@@ -190,7 +197,7 @@ extension TransactionCoordinator {
         }
         switch job.goal {
         case .commit: break
-        case .hold: return seen(&job, now, &effects)
+        case .hold, .prefix: return seen(&job, now, &effects)
         // A hold may have been lost, or given by a deposed home, so the logs have to confirm what was read.
         case .consistentRead: job.steps = zip(job.keys, job.values).map { TransactionStep($0, if: $1.condition) }
         }

@@ -53,6 +53,8 @@ package struct TransactionCoordinator: Sendable {
     var resting = OrderedMap<UInt64, Instant>()
     private var turns = TransactionTurns()
     private var woken: [UInt64] = []
+    /// The number of jobs that have a prefix.
+    var prefixCount: Int = 0
     private var lastNumber: UInt64 = 0
 
     package init(configuration: TransactionConfiguration) {
@@ -79,6 +81,7 @@ package struct TransactionCoordinator: Sendable {
     ) {
         var job = TransactionJob(number: takeNumber(), token: token, deadline: deadline, layout: layout, now: now)
         var refusal: TransactionRefusal?
+        var isPrefixLost = false
         switch task {
         case .commit(let commit, let durability, let hold):
             if let hold, case .lent? = jobs[hold.number]?.phase, let lent = jobs.removeValue(forKey: hold.number) {
@@ -89,6 +92,11 @@ package struct TransactionCoordinator: Sendable {
             refusal = commit.validate()
             job.isLarge = !commit.fitsEntries(of: configuration.entry, in: layout)
             (job.goal, job.keys) = (.commit(durability), commit.steps.map(\.key))
+            if let lent = commit.prefix {
+                job.prefix = takeLentPrefix(lent)
+                isPrefixLost = job.prefix == nil
+                job.isLarge = job.isLarge || commit.steps.contains(where: \.isWrite)
+            }
             if commit.lacksLines { job.isBusy = job.keys.map { _ in true } }
             job.steps = commit.markedSteps(isHeld: !job.held.isEmpty && !configuration.isWrittenBack)
         case .consistentRead(let keys): job.read(keys)
@@ -96,16 +104,36 @@ package struct TransactionCoordinator: Sendable {
             job.goal = .hold
             job.read(keys)
             job.isLarge = job.keys.count > configuration.entry.keys
+        case .lockPrefix(let prefix):
+            let id = TransactionID(origin: configuration.origin, number: takeNumber())
+            job.prefix = LockedPrefix(id: id, prefix: prefix, stamps: allShards.map { _ in nil })
+            job.goal = .prefix(.queueing)
+            job.renewsAt = now + configuration.renewalInterval
+            prefixCount += 1
+        case .closePrefix(let lent):
+            job.prefix = takeLentPrefix(lent)
+            job.goal = .prefix(.closing)
+            job.renewsAt = now + configuration.renewalInterval
+            isPrefixLost = job.prefix == nil
         }
+        // At a requestor, a read would wait behind its node's write of the key, which may be waiting for the prefix.
+        if prefixCount > 0, !job.writes { job.isBusy = job.keys.map { _ in true } }
         if job.keys.count > (job.isLarge ? configuration.maxKeys : EntrySize.largest.keys) { refusal = .tooLarge }
         if job.keys.contains(where: \.isTooLong) { refusal = .keyTooLong }
         let isFull = jobs.count >= configuration.maxJobs
         jobs[job.number] = job
         step(job.number, now, &effects) { coordinator, job, effects in
             if let refusal { return .refused(refusal) }
+            if isPrefixLost { return job.isCommit ? Self.lostPrefix : Self.late }
             if isFull { return .failed(.busy(reason: "too many transactions are under way at this node")) }
             return coordinator.admit(&job, now, &effects)
         }
+    }
+
+    private mutating func takeLentPrefix(_ hold: TransactionHold) -> LockedPrefix? {
+        guard case .lent? = jobs[hold.number]?.phase else { return nil }
+        resting[hold.number] = nil
+        return jobs.removeValue(forKey: hold.number)?.prefix
     }
 
     /// A requestor has answered one of `TransactionEffects.calls`.
@@ -162,7 +190,9 @@ package struct TransactionCoordinator: Sendable {
             switch jobs[number]?.phase {
             case .awaitingTurn where end <= now: step(number, now, &effects) { _, _, _ in Self.late }
             case .lent where end <= now: release(TransactionHold(number: number), now: now, into: &effects)
-            case .ordering, .piecing, .deciding: keepAlive(number, now, &effects)
+            // One listing may take longer than a home waits, and its caller is not at work meanwhile.
+            case .lent where jobs[number]?.prefix != nil: keepAlive(number, now, &effects)
+            case .ordering, .piecing, .deciding, .locking: keepAlive(number, now, &effects)
             default: break
             }
         }
@@ -182,7 +212,12 @@ package struct TransactionCoordinator: Sendable {
         _ body: (inout TransactionCoordinator, inout TransactionJob, inout TransactionEffects) -> TransactionResult?
     ) {
         guard var job = jobs.removeValue(forKey: number) else { return }
-        let result = body(&self, &job, &effects)
+        var result = body(&self, &job, &effects)
+        if case .committed(let outcomes)? = result, job.prefix != nil {
+            // It has only read, so it needed no decision.
+            job.outcomes = outcomes
+            result = take(.confirming, &job, now, &effects)
+        }
         settle(job, result, &effects)
         wake(now, &effects)
     }
@@ -206,6 +241,7 @@ package struct TransactionCoordinator: Sendable {
 
     private mutating func end(_ job: inout TransactionJob, _ effects: inout TransactionEffects) {
         giveBack(&job, &effects)
+        unlockPrefix(of: &job, &effects)
         resting[job.number] = nil
         woken += turns.leave(job.number)
     }
@@ -227,7 +263,7 @@ package struct TransactionCoordinator: Sendable {
         let needsTurn =
             switch job.goal {
             case .commit: job.writes && !job.isLarge && job.singleWrite == nil
-            case .consistentRead: false
+            case .consistentRead, .prefix: false
             case .hold: !job.isLarge
             }
         guard needsTurn, !hasTurn, !turns.join(job.number, job.keys) else { return start(&job, now, &effects) }
@@ -240,11 +276,12 @@ package struct TransactionCoordinator: Sendable {
     private mutating func start(_ job: inout TransactionJob, _ now: Instant, _ effects: inout TransactionEffects)
         -> TransactionResult?
     {
-        guard !job.keys.isEmpty else { return seen(&job, now, &effects) }
         switch job.goal {
+        case .prefix(let step): return take(step, &job, now, &effects)
+        case _ where job.keys.isEmpty: return seen(&job, now, &effects)
         case .commit where job.isLarge: return beginPieces(&job, now, &effects)
         case .commit where !job.held.isEmpty || job.keys.count > 1 && job.writes: return attempt(&job, now, &effects)
-        case .commit where !job.isBusy.isEmpty:
+        case .commit where !job.isBusy.isEmpty, .consistentRead where !job.isBusy.isEmpty:
             job.values = Array(repeating: LineData(value: nil, version: .zero), count: job.keys.count)
             return share(&job, inOrder: false, now, &effects)
         case .commit(let durability):

@@ -7,6 +7,7 @@ struct TransactionJob: Sendable {
         case commit(CacheDurability)
         case consistentRead
         case hold
+        case prefix(LockedPrefix.Step)
     }
 
     enum Phase: Sendable {
@@ -27,6 +28,10 @@ struct TransactionJob: Sendable {
         case piecing(waits: Bool)
         /// It waits for the one entry that carries out the transaction.
         case deciding
+        /// It holds nothing, and waits for the end of another transaction's prefix lock.
+        case awaitingUnlock
+        /// It waits for all shards to answer about its prefix.
+        case locking(LockedPrefix.Step)
     }
 
     /// The keys of one shard, as ascending positions in `keys`.
@@ -82,6 +87,13 @@ struct TransactionJob: Sendable {
     var isLarge = false
     var pieces: TransactionPieces?
     var renewsAt = Instant.zero
+    /// Few jobs have one, and all are moved often.
+    private var lockedPrefix: [LockedPrefix] = []
+
+    var prefix: LockedPrefix? {
+        get { lockedPrefix.first }
+        set { lockedPrefix = newValue.map { [$0] } ?? [] }
+    }
 
     init(number: UInt64, token: UInt64, deadline: Instant, layout: KeyLayout, now: Instant) {
         self.layout = layout

@@ -17,6 +17,8 @@ extension TransactionRequest: ByteCodable {
         case .confirm(let id, let stamp): writer.put(Byte(9), id, stamp)
         case .piece(let id, let piece, let steps, let waits): writer.put(Byte(10), id, piece, steps, waits)
         case .renew(let id): writer.put(Byte(11), id)
+        case .lockPrefix(let id, let prefix, let closes): writer.put(Byte(12), id, prefix, closes)
+        case .awaitUnlock(let id, let key): writer.put(Byte(13), id, key)
         }
     }
 
@@ -33,6 +35,8 @@ extension TransactionRequest: ByteCodable {
         case 9: self = try .confirm(reader.read(), reader.read())
         case 10: self = try .piece(reader.read(), reader.read(), reader.ascending(\.key), waits: reader.read())
         case 11: self = try .renew(reader.read())
+        case 12: self = try .lockPrefix(reader.read(), reader.read(), closes: reader.read())
+        case 13: self = try .awaitUnlock(reader.read(), reader.read())
         case let tag: throw .unknownTag(what: "commit request", value: UInt64(tag))
         }
     }
@@ -52,6 +56,7 @@ extension TransactionAnswer: ByteCodable {
         case .shared(let stamp, let values): writer.put(Byte(9), stamp, values)
         case .confirmed: writer.u8(10)
         case .moved(let place): writer.put(Byte(11), place)
+        case .locked(let key): writer.put(Byte(12), key)
         }
     }
 
@@ -68,6 +73,7 @@ extension TransactionAnswer: ByteCodable {
         case 9: self = try .shared(reader.read(), reader.perKey())
         case 10: self = .confirmed
         case 11: self = try .moved(reader.read())
+        case 12: self = try .locked(reader.read())
         case let tag: throw .unknownTag(what: "commit answer", value: UInt64(tag))
         }
     }

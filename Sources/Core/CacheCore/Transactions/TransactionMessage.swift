@@ -54,18 +54,24 @@ package enum TransactionRequest: Sendable, Equatable {
     case release(TransactionID)
     /// A hold that reads, and that keeps only writers from the keys.
     case share(TransactionID, [CacheKey], waits: Bool)
-    /// Ends a shared hold. The answer is `confirmed` if it has stood until now, and otherwise `crowded`.
+    /// Ends a shared hold, or a prefix lock. The answer is `confirmed` if it has stood until now, and otherwise
+    /// `crowded`. For a prefix, the id is that of the pieces that may have written under it.
     case confirm(TransactionID, HoldStamp)
     /// Prepares further keys, from feature level 7 on. The first may be the last of the piece before.
     case piece(TransactionID, TransactionPiece, [TransactionStep], waits: Bool)
     /// Prolongs a hold, and puts off the question for the outcome. Its answer is `ended`.
     case renew(TransactionID)
+    /// Is answered `held` when the prefix's turn has come, or `shared` when it is closed. It is renewed and released as
+    /// a hold is. It exists from feature level 8 on.
+    case lockPrefix(TransactionID, KeyPrefix, closes: Bool)
+    /// Follows the answer `locked`, and is answered `ended` when no lock keeps writers from the key.
+    case awaitUnlock(TransactionID, CacheKey)
 
     package var id: TransactionID {
         switch self {
         case .hold(let id, _, _, _), .commit(let id, _, _), .prepare(let id, _, _), .decide(let id, _, _),
             .finish(let id, _), .outcome(let id), .release(let id), .share(let id, _, _), .confirm(let id, _),
-            .piece(let id, _, _, _), .renew(let id):
+            .piece(let id, _, _, _), .renew(let id), .lockPrefix(let id, _, _), .awaitUnlock(let id, _):
             id
         }
     }
@@ -75,14 +81,14 @@ package enum TransactionRequest: Sendable, Equatable {
         switch self {
         case .commit(_, let steps, _), .prepare(_, _, let steps), .decide(_, _, let steps), .piece(_, _, let steps, _):
             steps
-        case .hold, .finish, .outcome, .release, .share, .confirm, .renew: []
+        case .hold, .finish, .outcome, .release, .share, .confirm, .renew, .lockPrefix, .awaitUnlock: []
         }
     }
 
     /// Whether it may go into the log, where the request table has it carried out once.
     package var isLogged: Bool {
         switch self {
-        case .hold, .release, .share, .confirm, .renew: false
+        case .hold, .release, .share, .confirm, .renew, .lockPrefix, .awaitUnlock: false
         case .commit, .prepare, .decide, .finish, .outcome, .piece: true
         }
     }
@@ -93,7 +99,8 @@ package enum TransactionRequest: Sendable, Equatable {
         switch self {
         case .finish(let id, let isCommitted): .finish(id, isCommitted: isCommitted)
         case .outcome(let id): .abandon(id)
-        case .hold, .commit, .prepare, .decide, .release, .share, .confirm, .piece, .renew: nil
+        case .hold, .commit, .prepare, .decide, .release, .share, .confirm, .piece, .renew, .lockPrefix, .awaitUnlock:
+            nil
         }
     }
 }
@@ -117,6 +124,9 @@ package enum TransactionAnswer: Sendable, Equatable {
     /// The answer to `share`, with the values in the order of the request.
     case shared(HoldStamp, [LineData])
     case confirmed
+    /// A prefix lock has this key of a hold that waits. Its sender must give up its other keys before it waits, since
+    /// the lock's transaction may need them.
+    indirect case locked(CacheKey)
     /// Another shard has one of the keys, and nothing was done.
     indirect case moved(SlotPlace)
 }

@@ -18,6 +18,10 @@ package enum TransactionTask: Sendable {
     /// Reads the keys, and has their homes keep all others from them, for `HomeConfiguration.holdTime` at most. What is
     /// read counts only once a transaction has confirmed it, because a hold may be lost unnoticed.
     case hold([CacheKey])
+    /// Waits for the prefix's turn, which is lent as a hold is.
+    case lockPrefix(KeyPrefix)
+    /// Keeps writers from the prefix whose turn the caller has, and lends it again.
+    case closePrefix(TransactionHold)
 }
 
 package enum TransactionResult: Sendable, Equatable {

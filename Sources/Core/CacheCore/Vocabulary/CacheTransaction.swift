@@ -19,6 +19,8 @@ package struct CacheTransaction: Sendable, Equatable {
     package var hasPops: Bool = false
     /// Whether it only reads, and its node lacks the lines of more keys than a collect asks for at a time.
     package var lacksLines: Bool = false
+    /// The closed prefix that it has listed, under which nobody else may have written.
+    package var prefix: TransactionHold?
 
     package init(_ steps: [TransactionStep]) { self.steps = steps }
 

@@ -16,12 +16,15 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     /// Whether the script has seen a write that the log lacked, as the later members of a round do.
     private(set) var hasFollowedOthers = false
     private(set) var hasListedAtLeader = false
+    private(set) var hasListedPrefix = false
+    /// Whether its node knew the newest feature level when it began. Until then no prefix is locked.
+    var locksPrefix = false
     let job: ClientJob
     private let transactions: SimTransactions
     private let keys: [CacheKey]
     /// The other keys, if the script begins by looking for them in a listing.
     private let listed: [Int]
-    /// What this run's listing has shown, and whether that is promised to be of the same moment as the rest.
+    /// What this run's listing has shown, and whether the leader has run it.
     private var listing: [CacheKey]?
     private var isAtLeader = false
     /// Whether the script is too long for a round.
@@ -176,8 +179,13 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     private func end() -> ScriptProgress {
         original?.runs += 1
         // A name does not tell which list its key has.
-        seen += listed.map { isAtLeader && listing?.contains(transactions.keys[$0].key) == false ? [] : nil }
-        if isAtLeader { original?.hasListedAtLeader = true }
+        let isIsolated = isAtLeader || original?.locksPrefix == true
+        seen += listed.map { isIsolated && listing?.contains(transactions.keys[$0].key) == false ? [] : nil }
+        if isAtLeader {
+            original?.hasListedAtLeader = true
+        } else if isIsolated, listing != nil {
+            original?.hasListedPrefix = true
+        }
         return .ended(.array(seen.map { $0.map { .array($0.map { .integer(Int64($0)) }) } ?? .null }))
     }
 

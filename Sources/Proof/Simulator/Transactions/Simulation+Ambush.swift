@@ -39,6 +39,9 @@ extension Simulation {
         case .finish(_, isCommitted: true): waiting = [shard]
         // The shared holds that came before it may end meanwhile.
         case .share: waiting = []
+        // So may the lock on a prefix, in any shard.
+        case .piece where transactions.swarm.listsKeys && !transactions.swarm.hasOneShard:
+            waiting = (0..<swarm.shards).map { ShardID(UInt16($0)) }
         default: return nil
         }
         guard transactions.random.chance(1, in: 10) else { return nil }

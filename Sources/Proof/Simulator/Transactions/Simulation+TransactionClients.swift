@@ -45,6 +45,7 @@ extension Simulation {
         guard let budget = process.engine?.context.budget else { return }
         let call = JobCall(job, transactions)
         let shared = process.scripts.loop(connection.port.loop, budget)
+        call.locksPrefix = isUpgraded(process)
         let followers = call.drawFollowers()
         let calls = [call] + followers.map(\.call)
         let host = ScriptHost(process.scripts, loop: shared, accessContext: connection.caller.accessContext) {
@@ -67,6 +68,7 @@ extension Simulation {
             note(results, of: calls, transactions)
             if call.runs > 1 { probes.hit(.commitConflict) }
             if call.hasListedAtLeader { probes.hit(.keysListed) }
+            if call.hasListedPrefix { probes.hit(.prefixListed) }
             endFlush?(result)
             if call.hasFollowedOthers { probes.hit(.roundShared) }
             end(job, transactions, results[0])
@@ -79,14 +81,17 @@ extension Simulation {
         connection.caller.cache.perform(request, as: "EXEC", scripts: host, completion: answered)
     }
 
+    private func isUpgraded(_ process: SimProcess) -> Bool {
+        process.engine?.context.loops.allSatisfy(\.map.isUpgraded) == true
+    }
+
     /// Returns what is to be told the result. A flush has one moment in all shards unless it is slow or a leader
     /// changes. Its entries can be told from those of others only if all earlier flushes have succeeded.
     private func beginFlush(at process: SimProcess, _ transactions: SimTransactions) -> (CacheResult) -> Void {
         let isAlone = transactions.flushes.begun == transactions.flushes.done && !transactions.swarm.evicts
         transactions.flushes.begun += 1
         let (number, first, leaders) = (transactions.flushes.begun, transactions.order.flushes, probes[.leaderElected])
-        let isUpgraded = process.engine?.context.loops.allSatisfy(\.map.isUpgraded) == true
-        let mayBeWhole = isAlone && isUpgraded && swarm.growth == nil && swarm.faults.isEmpty
+        let mayBeWhole = isAlone && isUpgraded(process) && swarm.growth == nil && swarm.faults.isEmpty
         return { [unowned self, end = now + .milliseconds(1_000)] result in
             guard result == .removedAll else { return }
             transactions.flushes.done += 1

@@ -25,8 +25,9 @@ struct TransactionSwarm: Sendable {
     var hasRounds = false
     /// Whether all keys are in one shard, whose leader can then run every transaction.
     var sharesShard = false
-    /// The cluster has one shard, and scripts list its keys. These are removed, but do not expire.
+    /// Scripts list the keys. These are removed, but do not expire.
     var listsKeys = false
+    var hasOneShard = false
     /// The homes' directories are full, so that reads are answered without a line.
     var grantsNoLines = false
     /// Scripts declare few of their keys, and transactions come in pipelines.
@@ -44,6 +45,17 @@ struct TransactionSwarm: Sendable {
 
     /// Pieces must outlast the ticks on which they are renewed, or a long transaction could never end.
     var pieceDelay: Interval { max(outcomeDelay * 2, .milliseconds(200)) }
+
+    mutating func useListings(_ random: inout SeededRandom) {
+        listsKeys = true
+        mortal = 100
+        volatile = 0
+        clients = 8
+        keys = 8
+        thinkMax = .milliseconds(20 << random.below(3))
+        lag = .milliseconds(20 << random.below(3))
+        weights = [15, 35, 25, 20, 5, 0, 0]
+    }
 
     static func mixed(_ random: inout SeededRandom) -> TransactionSwarm {
         var swarm = TransactionSwarm()
@@ -157,15 +169,21 @@ extension Scenario {
             swarm.chaos = .milliseconds(4_000)
         },
         transactions("listings", "scripts list keys that others create and remove") { swarm, transactions, random in
-            transactions.listsKeys = true
-            transactions.mortal = 100
-            transactions.volatile = 0
-            transactions.clients = 8
-            transactions.keys = 8
-            transactions.thinkMax = .milliseconds(20 << random.below(3))
-            transactions.lag = .milliseconds(20 << random.below(3))
-            transactions.weights = [15, 35, 25, 20, 5, 0, 0]
+            transactions.hasOneShard = true
+            transactions.useListings(&random)
             if random.chance(1, in: 4) { swarm.useTinyPieces(&random) }
+            swarm.chaos = .milliseconds(4_000)
+        },
+        transactions("prefix-locks", "scripts list keys that no leader has, under a lock on their prefix") {
+            swarm,
+            transactions,
+            random in
+            transactions.useListings(&random)
+            if random.chance(1, in: 2) { transactions.lag = nil }
+            if random.chance(1, in: 4) { swarm.useTinyPieces(&random) }
+            transactions.sharesShard = random.chance(1, in: 5)
+            swarm.hasRedis = random.chance(1, in: 4)
+            swarm.ioThreads = Int(random.below(2))
             swarm.chaos = .milliseconds(4_000)
         },
         transactions("flushes", "FLUSHDB empties several shards at one moment") { swarm, transactions, _ in
@@ -284,7 +302,7 @@ extension Swarm {
     /// The other clients of the cache would be surprised by FLUSHALL, and queues would only cost time.
     fileprivate mutating func makeRoom(for transactions: TransactionSwarm, _ random: inout SeededRandom) {
         self.transactions = transactions
-        shards = transactions.listsKeys ? 1 : 2 + Int(random.below(3))
+        shards = transactions.hasOneShard ? 1 : 2 + Int(random.below(3))
         (clients, queues.clients, cache.clients) = (1, 0, 0)
         cache.limitBytes = max(cache.limitBytes, 2 << 10)
         // All keys fit only while their lists are short.

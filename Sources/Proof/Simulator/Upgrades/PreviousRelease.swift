@@ -15,7 +15,9 @@ enum PreviousRelease {
         case .cacheRequest(_, _, _, .batch): false
         case .request(let routed):
             switch routed.request {
-            case .queue(.restoreLetters), .cache(.beginFlush), .cache(.endFlush): false
+            case .queue(.restoreLetters), .cache(.beginFlush), .cache(.endFlush), .commit(.lockPrefix),
+                .commit(.awaitUnlock):
+                false
             default: true
             }
         case .reply(_, _, .answer(.queue(let answer))):

@@ -34,7 +34,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case groupWaited, entryClaimed, eventHeard
     case tagRemoved, pieceFollowed, slotMoved, rangeInPieces, commitRedirected, writersFollowed
     case copyChanged
-    case batchRan, batchesShared, writeJoined, keysListed, flushedAtOnce
+    case batchRan, batchesShared, writeJoined, keysListed, prefixListed, flushedAtOnce
     case principalChanged, principalsRead
 
     case learnerAdded, learnerDropped, jointCommitted, membershipTruncated, outsiderElected, trapSprung

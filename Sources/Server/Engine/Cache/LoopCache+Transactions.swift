@@ -75,6 +75,15 @@ extension LoopCache {
         transactions.begin(.hold(keys), deadline(after: timeout)) { completion(.init($0)) }
     }
 
+    func lock(_ prefix: KeyPrefix, timeout: Interval, completion: @escaping (ConsistentReadResult) -> Void) {
+        guard loop.map.isUpgraded else { return completion(.found([], nil)) }
+        transactions.begin(.lockPrefix(prefix), deadline(after: timeout)) { completion(.init($0)) }
+    }
+
+    func close(_ prefix: TransactionHold, timeout: Interval, completion: @escaping (ConsistentReadResult) -> Void) {
+        transactions.begin(.closePrefix(prefix), deadline(after: timeout)) { completion(.init($0)) }
+    }
+
     func release(_ hold: TransactionHold) { transactions.release(hold) }
 
     func renew(_ hold: TransactionHold, for time: Interval) { transactions.renew(hold, for: time) }

@@ -72,6 +72,16 @@ package enum CacheRequest: Sendable, Equatable {
         }
     }
 
+    /// The keys on which a listing depends.
+    var listedPrefix: KeyPrefix? {
+        switch self {
+        case .scan(let scan): KeyPrefix(scan.pattern, in: scan.database)
+        case .keys(let pattern, let database): KeyPrefix(pattern, in: database)
+        case .randomKey(let database), .count(let database): KeyPrefix(nil, in: database)
+        default: nil
+        }
+    }
+
     /// A transaction knows no lock and has one mode for all its keys.
     package var hasWriteOptions: Bool {
         if case .write(_, _, let options) = self { options != CacheWriteOptions() } else { false }

@@ -52,6 +52,11 @@ final class Round {
     }
 
     func begin() {
+        guard let prefix = run.listedPrefix else { return takeKnownKeys() }
+        runner.lock(prefix, timeout: run.stepTime) { if self.hasRead($0) { self.takeKnownKeys() } }
+    }
+
+    private func takeKnownKeys() {
         let (forwarded, keys) = members.keys
         runner.overlay.forward(forwarded)
         guard !keys.isEmpty else { return open() }
@@ -267,12 +272,23 @@ final class Round {
 
     private func readFurther(_ keys: [CacheKey], then next: @escaping () -> Void) {
         // Whoever holds these keys may be waiting for ours. The next attempt holds them all, in their order.
-        runner.release()
+        runner.releaseKeys()
         isOneMoment = runner.overlay.lines.isEmpty
         runner.read(keys, timeout: run.stepTime) { if self.hasRead($0) { next() } }
     }
 
     private func ask(_ request: CacheRequest) {
+        if let prefix = request.listedPrefix, !run.isSweeping,
+            case let wanted = run.listedPrefix?.union(prefix) ?? prefix,
+            exchange(&run.listedPrefix, with: wanted) != wanted
+        {
+            // A prefix is locked before the keys.
+            return beginAgain(.alone)
+        }
+        guard !request.isListing || !runner.isPrefixOpen else {
+            if !runner.overlay.lines.isEmpty { isOneMoment = false }
+            return runner.closePrefix(timeout: run.stepTime) { if self.hasRead($0) { self.perform() } }
+        }
         let replaced = runner.overlay.replacedKeys(for: request)
         guard replaced.isEmpty else { return fetch(replaced[...], then: perform) }
         let isShown = { self.body.mayRead($0) && !self.runner.overlay.hasRemoved($0) }
@@ -285,6 +301,7 @@ final class Round {
         }
         service.perform(request, showing: isShown, scripts: body.host) { [self] result in
             body.work += ScriptLimits.stepsPerSlice
+            runner.renew(for: run.stepTime)
             body.answer(request, with: result, on: &runner.overlay)
             runner.resume(with: (), perform)
         }
@@ -322,7 +339,9 @@ final class Round {
 
     private func commit() {
         let needsConfirmation = !isOneMoment && !PlantedServiceBug.holdUnconfirmed.isPlanted
-        guard let steps = runner.overlay.steps(evenWithoutWrites: needsConfirmation) else { return succeed() }
+        guard let steps = runner.overlay.steps(evenWithoutWrites: needsConfirmation) else {
+            return commit([], isLast: true) { _ in self.succeed() }
+        }
         guard
             runner.overlay.sweep == nil || steps.allSatisfy({ !$0.isWrite || $0.operations.allSatisfy(\.onlyRemoves) })
         else {
@@ -341,7 +360,7 @@ final class Round {
             return beginAgain(.later)
         }
         if PlantedServiceBug.answeredBeforeCommit.isPlanted, body.plan.forwarded.isEmpty { answerMembers() }
-        commit(steps) { [self] outcomes in
+        commit(steps, isLast: true) { [self] outcomes in
             runner.overlay.take(outcomes, of: steps)
             if body.plan.forwarded.isEmpty || members.areSeveral { succeed() } else { replay(from: 0) }
         }
@@ -370,10 +389,11 @@ final class Round {
         }
     }
 
-    private func commit(_ steps: [TransactionStep], then next: @escaping ([StepOutcome]) -> Void) {
-        guard !steps.isEmpty else { return next([]) }
+    private func commit(_ steps: [TransactionStep], isLast: Bool = false, then next: @escaping ([StepOutcome]) -> Void)
+    {
+        guard !steps.isEmpty || isLast && runner.hasClosedPrefix else { return next([]) }
         // Lines confirm reads without the log. Only if a writer has then come first is that worth an entry.
-        if run.attempts == 1, !steps.contains(where: \.isWrite) { runner.release() }
+        if run.attempts == 1, !steps.contains(where: \.isWrite) { runner.releaseKeys() }
         var transaction = CacheTransaction(steps)
         transaction.defersExpiry = runner.isHolding && !members.hasLatecomers
         if steps.count > 1, !members.allWant(keys: steps.count) { transaction.patience = members.patience }
@@ -382,7 +402,7 @@ final class Round {
         }
         let popped = body.transaction.lonePops.isEmpty ? [] : members.popped
         transaction.hasPops = !popped.isEmpty && !PlantedServiceBug.latePopUnfollowed.isPlanted
-        runner.commit(transaction, timeout: members.commitTime) { [self] result in
+        runner.commit(transaction, isLast: isLast, timeout: members.commitTime) { [self] result in
             guard !hasEnded else {
                 if case .committed = result { popped.forEach(service.port.putBack) }
                 return

@@ -70,6 +70,8 @@ final class TransactionRun {
     private(set) var knownKeys: [CacheKey] = []
     /// Whether a commit of those is answered only when Redis has it.
     private(set) var waitsForRedis = false
+    /// The prefix that its attempts lock, because an earlier one has come to list it.
+    var listedPrefix: KeyPrefix?
     /// The number of times that it has listed keys, and whether a script has then begun anew with a `KeySweep`.
     var listings = 0
     private(set) var isSweeping = false
@@ -363,6 +365,7 @@ final class TransactionRun {
     /// The script has listed more keys than a transaction may have. It begins anew, and may then only remove them.
     func beginSweep() {
         isSweeping = true
+        listedPrefix = nil
         attempts = 0
         rounds = nil
         usedKeys = []

@@ -24,6 +24,9 @@ final class TransactionRunner {
     private(set) var peekedBytes = 0
     private let port: any CachePort
     private var hold: TransactionHold?
+    /// The lock on the prefix that it lists, and whether that keeps writers out yet.
+    private var prefix: TransactionHold?
+    private(set) var isPrefixOpen = false
     private var nextStep: (() -> Void)?
     private var isResuming = false
 
@@ -33,6 +36,8 @@ final class TransactionRunner {
     }
 
     var isHolding: Bool { hold != nil }
+
+    var hasClosedPrefix: Bool { prefix != nil && !isPrefixOpen }
 
     /// - Parameter knowsKeys: Whether the overlay is prepared for all keys that the requests name.
     @inline(__always) func perform(_ body: TransactionBody, knowsKeys: Bool = true, while mayGoOn: () -> Bool) -> Stop {
@@ -95,23 +100,54 @@ final class TransactionRunner {
         }
     }
 
+    // MARK: Listing
+
+    /// Waits until no other transaction lists keys of the prefix.
+    func lock(_ wanted: KeyPrefix, timeout: Interval, then next: @escaping (ConsistentReadResult) -> Void) {
+        port.lock(wanted, timeout: timeout) { [self] result in
+            if case .found(_, let hold?) = result { (prefix, isPrefixOpen) = (hold, true) }
+            resume(with: result, next)
+        }
+    }
+
+    /// Keeps writers from the locked prefix until the last commit or `release`.
+    func closePrefix(timeout: Interval, then next: @escaping (ConsistentReadResult) -> Void) {
+        guard let open = prefix.take() else { invariantFailure("a prefix is closed that was not locked") }
+        isPrefixOpen = false
+        port.close(open, timeout: timeout) { [self] result in
+            if case .found(_, let hold) = result { prefix = hold }
+            resume(with: result, next)
+        }
+    }
+
     // MARK: Committing
 
-    /// The commit ends the hold, whatever its result.
+    /// The commit ends the hold on the keys, whatever its result.
+    /// - Parameter isLast: Whether it also confirms the listings.
     func commit(
         _ transaction: CacheTransaction,
+        isLast: Bool,
         timeout: Interval,
         then next: @escaping (CacheTransactionResult) -> Void
     ) {
         var transaction = transaction
         transaction.beginsByRemoving = overlay.beginsByRemoving
+        if isLast, hasClosedPrefix { transaction.prefix = prefix }
         transaction.freedBytes = overlay.freedBytes()
         port.commit(transaction, through: hold.take(), CacheWriteOptions(timeout: timeout)) { result in
             self.resume(with: result, next)
         }
     }
 
-    func renew(for time: Interval) { if let hold { port.renew(hold, for: time) } }
+    func renew(for time: Interval) {
+        if let hold { port.renew(hold, for: time) }
+        if let prefix { port.renew(prefix, for: time) }
+    }
 
-    func release() { if let held = hold.take() { port.release(held) } }
+    func releaseKeys() { if let held = hold.take() { port.release(held) } }
+
+    func release() {
+        releaseKeys()
+        if let held = prefix.take() { port.release(held) }
+    }
 }
