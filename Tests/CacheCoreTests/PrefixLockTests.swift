@@ -44,6 +44,12 @@ struct PrefixLockTests {
         #expect(!prefix(pattern).contains(other) && prefix("b*").union(prefix(pattern, in: 2)).contains(other))
     }
 
+    @Test("a prefix has no key that its listing may not show", arguments: ["*", "t*", "other*", "tenant:a*"])
+    func shown(pattern: String) {
+        let own = KeyPrefix(KeyPattern(Array(pattern.utf8)), in: .zero, shown: Array("tenant:".utf8))
+        #expect(own == prefix(pattern == "tenant:a*" ? pattern : "tenant:*"))
+    }
+
     @Test("a lock is granted when the earlier writes of its keys are applied, and later ones wait for its end")
     func writers() throws {
         var world = LoneHome()

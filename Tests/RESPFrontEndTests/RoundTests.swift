@@ -231,6 +231,28 @@ struct RoundTests {
         #expect(talk.cache.commits.map { $0.prefix != nil } == [true])
     }
 
+    @Test("a listing locks only what its caller may read")
+    func grantedPrefix() throws {
+        let world = try CacheWorld(
+            principals: Principal("ada", ["read cache:ada:a*", "read cache:ada:b", "write cache:*"])
+        )
+        let talk = try world.talk(as: "ada")
+        #expect(try (talk.say("MULTI|KEYS *|EXEC") + talk.heardLater()).hasSuffix("*1/*0/"))
+        #expect(talk.cache.lockedPrefixes == [KeyPrefix(KeyPattern(Array("ada:*".utf8)), in: .zero)])
+    }
+
+    @Test("a round takes no further member after so many steps")
+    func manySteps() throws {
+        let first = try occupy(CacheTalk())
+        let talks = try (0..<40).map { _ in try eval("for i = 1, 10000 do end \(increment)", first.world) }
+        for _ in 0..<10 {
+            first.cache.completeAll()
+            first.world.loop.advanceTime(by: .milliseconds(10))
+        }
+        #expect(try heard(talks) == (2...41).map { ":\($0)/" })
+        #expect((3...6).contains(first.cache.commits.count))
+    }
+
     @Test("a member that turns out to wait for Redis leaves alone")
     func burdensome() throws {
         let talk = try CacheTalk()

@@ -8,10 +8,12 @@ package struct KeyPrefix: Sendable, Equatable {
     private var databases: DatabaseSet
     private var bytes: [UInt8]
 
-    /// Without a pattern it has all keys of the database.
-    package init(_ pattern: KeyPattern?, in database: CacheDatabase) {
+    /// - Parameter pattern: Without one, all keys match.
+    /// - Parameter shown: What all names begin with that the listing may show.
+    package init(_ pattern: KeyPattern?, in database: CacheDatabase, shown: [UInt8] = []) {
+        let literal = Array((pattern?.bytes ?? []).prefix { !#"*?[\"#.utf8.contains($0) })
         databases = DatabaseSet(only: database)
-        bytes = Array((pattern?.bytes ?? []).prefix(Self.maxBytes).prefix { !#"*?[\"#.utf8.contains($0) })
+        bytes = Array((literal.starts(with: shown) ? literal : shown).prefix(Self.maxBytes))
     }
 
     package func contains(_ key: CacheKey) -> Bool {

@@ -306,9 +306,21 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "uncommitted-keys-unlisted", scenario: "listings", checker: .commitOrder, seeds: 60),
         PlantedBug(name: "listing-unsettled", scenario: "listings", checker: .commitOrder, seeds: 60),
         PlantedBug(name: "listing-overtaken", scenario: "listings", checker: .commitOrder, seeds: 60, knownSeed: 17),
-        PlantedBug(name: "prefix-undrained", scenario: "prefix-locks", checker: .commitOrder, seeds: 60),
-        PlantedBug(name: "prefix-writes-unnoticed", scenario: "prefix-locks", checker: .commitOrder, seeds: 60),
-        PlantedBug(name: "lost-prefix-trusted", scenario: "prefix-locks", checker: .commitOrder, seeds: 60),
+        PlantedBug(name: "prefix-undrained", scenario: "prefix-locks", checker: .commitOrder, seeds: 60, knownSeed: 51),
+        PlantedBug(
+            name: "prefix-writes-unnoticed",
+            scenario: "prefix-locks",
+            checker: .commitOrder,
+            seeds: 60,
+            knownSeed: 9
+        ),
+        PlantedBug(
+            name: "lost-prefix-trusted",
+            scenario: "prefix-locks",
+            checker: .commitOrder,
+            seeds: 60,
+            knownSeed: 19
+        ),
         PlantedBug(name: "emptied-shard-serves", scenario: "flushes", checker: .commitOrder, seeds: 60, knownSeed: 11),
         PlantedBug(
             name: "first-answers-for-all",

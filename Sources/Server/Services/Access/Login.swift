@@ -54,6 +54,14 @@ package final class Login: Sendable {
         return has { $0.meets(permission) }
     }
 
+    /// Returns what all names begin with that it may read in the database.
+    func readablePrefix(in database: Int) -> [UInt8] {
+        let names = grants.filter {
+            $0.service ?? .cache == .cache && $0.verbs.contains(.read) && $0.database ?? database == database
+        }.map(\.name)
+        return names.reduce(names.first ?? []) { zip($0, $1).prefix { $0.0 == $0.1 }.map(\.0) }
+    }
+
     /// Cache hits ask this, because it needs no copy of the key.
     func may(_ verb: Verb, key: UnsafeRawBufferPointer, in database: Int = 0) -> Bool {
         has { grant in

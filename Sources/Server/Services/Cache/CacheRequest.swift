@@ -72,12 +72,17 @@ package enum CacheRequest: Sendable, Equatable {
         }
     }
 
-    /// The keys on which a listing depends.
-    var listedPrefix: KeyPrefix? {
-        switch self {
-        case .scan(let scan): KeyPrefix(scan.pattern, in: scan.database)
-        case .keys(let pattern, let database): KeyPrefix(pattern, in: database)
-        case .randomKey(let database), .count(let database): KeyPrefix(nil, in: database)
+    /// Returns the keys on which a listing depends. Those that its caller may not read do not count, so that it cannot
+    /// keep their writers waiting.
+    func listedPrefix(for login: Login?) -> KeyPrefix? {
+        func prefix(_ pattern: KeyPattern?, _ database: CacheDatabase) -> KeyPrefix {
+            KeyPrefix(pattern, in: database, shown: login?.readablePrefix(in: database.number) ?? [])
+        }
+        return switch self {
+        case .scan(let scan): prefix(scan.pattern, scan.database)
+        case .keys(let pattern, let database): prefix(pattern, database)
+        case .randomKey(let database): prefix(nil, database)
+        case .count(let database): KeyPrefix(nil, in: database)
         default: nil
         }
     }

@@ -278,7 +278,7 @@ final class Round {
     }
 
     private func ask(_ request: CacheRequest) {
-        if let prefix = request.listedPrefix, !run.isSweeping,
+        if let prefix = request.listedPrefix(for: body.host?.accessContext.login), !run.isSweeping,
             case let wanted = run.listedPrefix?.union(prefix) ?? prefix,
             exchange(&run.listedPrefix, with: wanted) != wanted
         {
