@@ -82,6 +82,8 @@ extension Swarm {
     fileprivate mutating func drawRange(_ random: inout SeededRandom) {
         let keys = 1 << Int(random.below(5))
         range = EntrySize(keys: keys, members: 1 << Int(random.below(8)), bytes: keys << 10)
+        // Lists grow to thousands of members, each of which then takes a commit of its own.
+        if range?.members == 1 { livenessBudget = livenessBudget * 3 }
         // A short pause lets a move go on soon after a flush.
         movePause = .milliseconds([50, 50, 1_000][Int(random.below(3))])
         firstKeyShards = [nil, 0, 0, 2][Int(random.below(4))]
