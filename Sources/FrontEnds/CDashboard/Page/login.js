@@ -28,7 +28,7 @@ async function logIn(values) {
     if (!/^[ -~]+$/.test(token)) throw new Error("A token consists of printable ASCII characters.");
     await request("v1/whoami", { token });
     sessionStorage.token = token;
-    if (location.hash === "#login") history.replaceState(null, "", "#");
+    if (location.hash === "#login") replaceAddress("#");
     location.reload();
   } catch (error) {
     login.problem = error.message;
@@ -40,7 +40,7 @@ async function logIn(values) {
 function logOut(problem = "") {
   sessionStorage.removeItem("token");
   sessionStorage.problem = problem;
-  if (!problem) history.replaceState(null, "", "#");
+  if (!problem) replaceAddress("#");
   location.reload();
 }
 

@@ -7,14 +7,20 @@ const TABS = {
   channels: channelsView, clients: clientsView, slowlog: slowLogView, events: eventsView,
 };
 const VIEWS = new Map(Object.entries({ ...TABS, queue: queueView, key: keyView, login: loginView }));
-const page = { isPaused: false, visit: 0 };
+const page = { isPaused: false, visit: 0, address: location.hash };
 
 const parameters = () => new URLSearchParams(location.hash.split("?")[1]);
 const parameter = name => parameters().get(name) ?? "";
 
+/** Changes the address within one visit. */
+function replaceAddress(hash) {
+  history.replaceState(null, "", hash);
+  page.address = location.hash;
+}
+
 function setParameters(values) {
   const query = new URLSearchParams({ ...Object.fromEntries(parameters()), ...values });
-  history.replaceState(null, "", `${location.hash.split("?")[0] || "#"}?${query}`);
+  replaceAddress(`${location.hash.split("?")[0] || "#"}?${query}`);
   render();
 }
 
@@ -75,7 +81,17 @@ function render() {
   (focused.isConnected ? focused : byId("title")).focus({ preventScroll: true });
 }
 
+/** The address changes before its event arrives, so whichever tick sees it first begins the visit. */
+function followAddress() {
+  if (location.hash === page.address) return;
+  login.problem = null;
+  Object.assign(page, { address: location.hash, visit: page.visit + 1 });
+  render();
+  byId("title").focus();
+}
+
 function tick() {
+  followAddress();
   // A browser allows only six connections to a host, which hidden tabs must not use up.
   if (document.hidden) return feed.stream?.abort();
   for (const [source, argument] of activeSources()) source.poll(argument);
@@ -83,13 +99,7 @@ function tick() {
   if (currentView() === eventsView && !page.isPaused && feed.shown?.[0] !== feed.events[0]) render();
 }
 
-addEventListener("hashchange", () => {
-  login.problem = null;
-  page.visit += 1;
-  render();
-  byId("title").focus();
-  tick();
-});
+addEventListener("hashchange", tick);
 setInterval(tick, TICK_MS);
 render();
 tick();
