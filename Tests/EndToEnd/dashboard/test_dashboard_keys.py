@@ -102,8 +102,8 @@ def test_odd_names_stay_text_and_lead_to_their_keys(page, cluster):
 def test_a_key_is_read_once_and_again_on_request(page, cluster):
     client = cluster[0].resp()
     client.must("SET", "session", "x" * 2048, "EX", 9000)
-    # The page's timer can run between a change of the address and its event.
-    page.evaluate("location.hash = 'key?key=session'; tick()")
+    # The page's timer can run between a change of the address and its event. This early event does what the timer does.
+    page.evaluate("location.hash = 'key?key=session'; dispatchEvent(new Event('hashchange'))")
     page.shows("Time to live\n2 h ")
     assert page.figures()["Size"] in ("2 KiB", "2.1 KiB")
     client.must("DEL", "session")
