@@ -61,7 +61,8 @@ final class EventUsers {
                 for delivery in deliveries { receive(delivery.message, by: listener) }
                 if hasLoss { close(listener) }
             }
-            let feed = KeyEventFeed(of: connection.caller.cache, for: subscriber)
+            guard let hub = process.channels else { return }
+            let feed = KeyEventFeed(of: connection.caller.cache, for: subscriber, at: hub)
             listener.feed = feed
             guard (try? feed.add(Self.topic)) != nil else { return listeners.removeAll { $0 === listener } }
             feed.follow { [unowned self, weak listener] in listener?.first = confirmed.count }
