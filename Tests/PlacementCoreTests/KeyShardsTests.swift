@@ -26,9 +26,7 @@ struct KeyShardsTests {
         var older = cluster.map
         older.level = ClusterMap.pieceLevel - 1
         var (one, other) = (ByteWriter(), ByteWriter())
-        var previous = cluster.map
-        previous.level = ClusterMap.pieceLevel
-        one.put(previous)
+        one.put(cluster.map)
         other.put(older)
         #expect(shards == Array(0..<8) && one.bytes.count == other.bytes.count)
     }

@@ -39,10 +39,8 @@ struct RedisComparisonTests {
             guard lines[place].first == ":", let number = Int(lines[place].dropFirst()) else { return lines[place] }
             if place > 0, lines[place - 1].hasPrefix("$radix") { return "" }
             if number > 1 << 40 { return Int(Self.start) - number > 1_000_000 ? "old" : "new" }
-            let isIdleTime =
-                place > 0
-                && (["$idle", "$inactive"].contains(lines[place - 1]) || isList && lines[place - 1].first == "$")
-            return !isIdleTime || number < 0 ? lines[place] : number > 1_000_000 ? "old" : "new"
+            let isIdleTime = place > 0 && (lines[place - 1] == "$idle" || isList && lines[place - 1].first == "$")
+            return !isIdleTime ? lines[place] : number > 1_000_000 ? "old" : "new"
         }
     }
 
@@ -54,35 +52,36 @@ struct RedisComparisonTests {
         return queued == ["+QUEUED"] ? Array(reply.dropFirst()) : queued
     }
 
-    @Test("random commands, sound or spoilt, get the reply of Redis or of Valkey", arguments: seeds)
+    @Test("random commands, sound or spoilt, get Redis' replies", arguments: seeds)
     func replies(seed: UInt64) throws {
-        let servers = try [false, true].map(RedisConnection.init)
+        let redis = try RedisConnection()
         var maker = CommandMaker(seed: seed)
         var keyspace = Keyspace()
         var answered: Set<String> = []
         keyspace.now = Self.start
         keyspace.isRESP3 = seed.isMultiple(of: 2)
-        for server in servers { try server.run(["HELLO", keyspace.isRESP3 ? "3" : "2"]) }
+        try redis.run(["HELLO", keyspace.isRESP3 ? "3" : "2"])
         for step in 0..<6_000 {
             let sound = maker.next()
             let command = maker.random.chance(1, in: 8) ? maker.spoil(sound) : sound
             let reply = keyspace.run(command)
-            let expected = try servers.map { try ask($0, command) }
+            // Redis has this refusal since version 7.2.
+            if reply[0].hasSuffix("current max_deleted_entry_id") { continue }
+            let expected = try ask(redis, command)
             // Which place a negative score stands for depends on Redis' processor.
             if command[0] == "GEODIST", command.count > 1, command[1] != sound[1] { continue }
             let isExcused =
                 command != sound && Self.parsedEarlier.contains(command[0]) && reply[0].hasPrefix("-ERR")
-                && ["-", "_", ":0", "*0"].contains(where: expected[0][0].hasPrefix)
+                && ["-", "_", ":0", "*0"].contains(where: expected[0].hasPrefix)
             try #require(
-                isExcused || expected.map { comparable($0, to: command) }.contains(comparable(reply, to: command)),
-                "step \(step): \(command) gets \(reply), and \(expected) from Redis and Valkey"
+                isExcused || comparable(reply, to: command) == comparable(expected, to: command),
+                "step \(step): \(command) gets \(reply), and \(expected) from Redis"
             )
             if reply[0].first != "-" { answered.insert(command[0]) }
             guard step.isMultiple(of: 40), let key = CommandMaker.keys.randomElement(using: &maker.random) else {
                 continue
             }
-            let removed = keyspace.values.removeValue(forKey: key) == nil ? ":0" : ":1"
-            for server in servers { try #require(server.run(["DEL", key]) == [removed]) }
+            try #require(redis.run(["DEL", key]) == [keyspace.values.removeValue(forKey: key) == nil ? ":0" : ":1"])
         }
         #expect(Set(FixedContext.dataCommands.filter { $0.type != nil }.map(\.name)).subtracting(answered) == [])
     }

@@ -11,9 +11,9 @@ from support.imports import imported, port_of, url
 
 
 @pytest.fixture
-def both(node, control):
+def both(node, real):
     """Sends a command to both servers, requires one answer and returns it."""
-    clients = [redis.Redis(HOST, port, protocol=2) for port in (node.port, port_of(control))]
+    clients = [redis.Redis(HOST, port, protocol=2) for port in (node.port, port_of(real))]
 
     def answer(client, words):
         client.response_callbacks.clear()
@@ -66,11 +66,11 @@ def test_what_is_no_counter_is_refused_and_stays(both):
     assert both("GET", "sparse") == sparse
 
 
-def test_imported_counters_go_on_counting(both, node, control):
-    control.must("PFADD", "sparse", *range(100))
-    control.must("PFADD", "dense", *range(50_000))
-    control.must("PFCOUNT", "dense")
-    imported(node, url(control))
+def test_imported_counters_go_on_counting(both, node, real):
+    real.must("PFADD", "sparse", *range(100))
+    real.must("PFADD", "dense", *range(50_000))
+    real.must("PFCOUNT", "dense")
+    imported(node, url(real))
     for key in "sparse", "dense":
         both("PFCOUNT", key)
         both("PFADD", key, *range(-500, 0))
@@ -120,8 +120,7 @@ def test_searches_find_the_places_that_redis_finds(both, center):
         # Equal distances come in any order.
         both("GEOSEARCH", "g", *area, "WITHDIST", "WITHHASH", "WITHCOORD", by=sorted)
         both("GEOSEARCH", "g", *area, "COUNT", 5, "WITHDIST", by=lambda found: [row[-1] for row in found])
-        both("GEOSEARCH", "g", *area, "COUNT", 5, "ANY", by=sorted)
-        both("GEOSEARCH", "g", *area[:-1])
+        both("GEOSEARCH", "g", *area, "COUNT", 5, "ANY", by=len)
         both("GEOSEARCHSTORE", "found", "g", *area)
         both("ZRANGE", "found", 0, -1, "WITHSCORES", by=lambda found: list(map(float, found)))
         both("GEORADIUS", "g", *place(), size, "km", "STOREDIST", "found")

@@ -67,14 +67,12 @@ package struct CacheHome: Sendable {
     // MARK: Epochs
 
     /// Leadership is ready: all that earlier leaders committed is applied.
-    /// - Parameter lastChange: As in `LogPosition`, or nil under older rules.
-    package mutating func lead(term: UInt64, lastChange: UInt64? = nil) {
+    package mutating func lead(term: UInt64) {
         isLeading = true
         epoch = CacheEpoch(term: term, round: 0)
         proposals = ProposalQueue()
         groupCommit = GroupCommit()
         feeds = ChangeFeeds()
-        feeds.start = lastChange
         rest()
     }
 
@@ -235,7 +233,7 @@ package struct CacheHome: Sendable {
     mutating func openIfReady(_ context: HomeContext, _ effects: inout HomeEffects) {
         guard phase == .synchronising, members.areSynchronised, !hasUnapplied else { return }
         phase = .active
-        openFeeds(&effects)
+        feeds.tell(exchange(&feeds.withheld, with: []), into: &effects)
         resumeStalled(context, &effects)
     }
 

@@ -248,9 +248,7 @@ struct LineOperation: KeyRecord {
                 earlier: operations,
                 last,
                 data: write.payload.data,
-                token: write.payload.token,
-                events: write.payload.events,
-                witness: write.payload.witness
+                token: write.payload.token
             )
             kind = .writing(write)
         }

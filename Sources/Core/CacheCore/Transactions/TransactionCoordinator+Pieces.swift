@@ -13,11 +13,7 @@ extension TransactionCoordinator {
         if waits { beginAttempt(&job) } else { job.divide() }
         statistics.prepares += 1
         job.outcomes = Array(repeating: StepOutcome([], .zero), count: job.keys.count)
-        job.pieces = TransactionPieces(
-            size: configuration.piece,
-            cutsSteps: !configuration.isWrittenBack,
-            marksParts: job.hasEvents
-        )
+        job.pieces = TransactionPieces(size: configuration.piece, cutsSteps: !configuration.isWrittenBack)
         job.enter(.piecing(waits: waits))
         job.renewsAt = now
         renew(&job, now, &effects)

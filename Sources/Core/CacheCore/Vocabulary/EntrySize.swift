@@ -40,7 +40,7 @@ package struct EntrySize: Sendable, Equatable {
 
     mutating func add(_ step: TransactionStep) {
         keys += 1
-        bytes += step.key.bytes.count + step.condition.comparedBytes + TransactionStep.overhead + step.eventBytes
+        bytes += step.key.bytes.count + step.condition.comparedBytes + TransactionStep.overhead
         for operation in step.operations { add(operation) }
     }
 

@@ -11,21 +11,15 @@ extension Words {
         return type
     }
 
-    func operation(_ action: CollectionOperation.Action) -> CollectionOperation {
-        var options: CollectionOperation.Options = type == .stream && action.mayRemoveEntries ? .countsRemovals : []
-        if action.hasChangedInRedis, context.isUpgraded { options.insert(.current) }
-        return CollectionOperation(type, action, options: options)
-    }
-
     func call(_ key: CacheKey, _ action: CollectionOperation.Action, as shape: MemberShape = .one(.name))
         -> ParsedCommand
     {
-        let operation = operation(action)
-        guard !operation.isWrite || operation.mayNeedProgram || operation.isGroupRead else {
+        let isCounted = type == .stream && action.mayRemoveEntries
+        let operation = CollectionOperation(type, action, options: isCounted ? .countsRemovals : [])
+        guard !operation.isWrite || operation.mayNeedProgram else {
             return .write(key, .collection(operation), as: .members(shape))
         }
-        let program: CollectionProgram =
-            operation.isWrite && !operation.isGroupRead ? .popFirst(operation) : .each([operation])
+        let program: CollectionProgram = operation.isWrite ? .popFirst(operation) : .each([operation])
         let request = CollectionRequest(keys: [key], program: program)
         return ParsedCommand(.collections(request), as: .members(shape))
     }
@@ -48,10 +42,7 @@ extension Words {
 
     mutating func scan(showing part: MemberShape.Part) throws(RedisError) -> ParsedCommand {
         let key = try key()
-        // A cursor that no page has given begins a walk, since one that ended would look complete.
-        let given = try cursor()
-        let cursor =
-            given >> (52 - CollectionLimits.spareCursorBits) == 0 ? given << CollectionLimits.spareCursorBits : 0
+        let cursor = try cursor()
         var count = 10
         var pattern: KeyPattern?
         while !isEmpty {
@@ -115,16 +106,6 @@ extension CollectionOperation.Action {
     fileprivate var mayRemoveEntries: Bool {
         switch self {
         case .delete, .shorten, .append(_, _, trims: .some, _): true
-        default: false
-        }
-    }
-
-    fileprivate var hasChangedInRedis: Bool {
-        switch self {
-        case .group(_, .deliver), .group(_, .redeliver), .group(_, .claim), .group(_, .autoClaim),
-            .group(_, .addConsumer):
-            true
-        case .remove(let selection, _): if case .names = selection.bounds { true } else { false }
         default: false
         }
     }

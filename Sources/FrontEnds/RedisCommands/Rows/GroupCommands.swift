@@ -154,7 +154,7 @@ extension Words {
             GroupShape(form: .deliveries, keys: keys.map(\.name), group: group, now: wallTime)
         )
         guard keys.count > 1 || timeout != nil else { return call(keys[0], actions[0], as: shape) }
-        let operations = actions.map(operation)
+        let operations = actions.map { CollectionOperation(.stream, $0) }
         return try call(keys: keys, program: .each(operations), as: shape, timeout: timeout)
     }
 

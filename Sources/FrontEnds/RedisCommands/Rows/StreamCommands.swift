@@ -196,8 +196,7 @@ extension Words {
         }
         guard rest.count.isMultiple(of: 2) else {
             throw RedisError(
-                "Unbalanced '\(command.name.lowercased())' list of streams: for each stream key an ID or "
-                    + "'\(command.name == "XREAD" ? "$" : ">")' must be specified."
+                "Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
             )
         }
         return (try keys(rest.count / 2), count > 0 ? count : nil, timeout)

@@ -61,8 +61,7 @@ final class EventUsers {
                 for delivery in deliveries { receive(delivery.message, by: listener) }
                 if hasLoss { close(listener) }
             }
-            guard let hub = process.channels else { return }
-            let feed = KeyEventFeed(of: connection.caller.cache, for: subscriber, at: hub)
+            let feed = KeyEventFeed(of: connection.caller.cache, for: subscriber)
             listener.feed = feed
             guard (try? feed.add(Self.topic)) != nil else { return listeners.removeAll { $0 === listener } }
             feed.follow { [unowned self, weak listener] in listener?.first = confirmed.count }

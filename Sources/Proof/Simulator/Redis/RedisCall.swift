@@ -3,7 +3,6 @@ import NIOCore
 import SynclineCacheCore
 import SynclineEngine
 import SynclineLoopSupport
-import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineRedisCommands
 import SynclineServices
@@ -26,10 +25,7 @@ final class RedisCall {
         self.process = process
         began = process.world.now
         wallTime = Self.epoch + Int64(began.since(.zero).milliseconds)
-        // A cluster whose clocks are all wrong reads a date otherwise than the model, so it gets times to live.
-        let knowsDate = !process.world.swarm.faults.contains(.clocksBehind)
-        let isUpgraded = knowsDate && process.engine?.context.map.isUpgraded == true
-        context = FixedContext(now: wallTime, seed: seed, channels: process.channels, isUpgraded: isUpgraded)
+        context = FixedContext(now: wallTime, seed: seed, channels: process.channels)
     }
 
     /// - Parameter completion: What is called when all is answered, or the client has given up.
