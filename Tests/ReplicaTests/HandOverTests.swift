@@ -48,6 +48,18 @@ struct HandOverTests {
         #expect(told > before && trio.readings[successor] == told)
     }
 
+    @Test("a reading that was held up on its way leaves no follower's time behind")
+    mutating func lateReading() throws {
+        trio.deaf = successor
+        for _ in 0..<600 where trio.unheard.isEmpty { trio.pass(10) }
+        trio.pass(2_000)
+        trio.deaf = nil
+        trio.step(successor, try #require(trio.unheard.first))
+        trio.pass(50)
+        let stamps = [leader, successor].map { trio.replicas[$0].cacheStamp(trio.now) }
+        #expect(stamps[0] <= stamps[1] + 50)
+    }
+
     @Test("a session that runs out during a transfer which fails ends as soon as that is given up")
     mutating func failedTransfer() throws {
         trio.isLost = { message, _ in if case .timeoutNow = message { true } else { false } }

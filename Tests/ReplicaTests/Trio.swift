@@ -16,6 +16,8 @@ struct Trio {
     /// The place whose notes never arrive, and the number of clock readings that have arrived at each.
     var deaf: Int?
     var readings = [0, 0, 0]
+    /// The notes that have not arrived there.
+    var unheard: [ReplicaInput] = []
     var now = Instant.zero
     var answers = 0
     /// The events that each replica has reported.
@@ -53,6 +55,9 @@ struct Trio {
                 events[place] += due.events
                 queueEvents[place] += due.queueEvents
                 if let mark = due.persistMark { step(place, .persisted(mark: mark)) }
+                for (node, note) in due.notes where Int(node.rawValue) - 1 == deaf {
+                    unheard.append(.note(from: NodeID(UInt64(place + 1)), note))
+                }
                 for (node, note) in due.notes where ![cutOff, deaf].contains(Int(node.rawValue) - 1) {
                     if case .question = note { readings[Int(node.rawValue) - 1] += 1 }
                     step(Int(node.rawValue) - 1, .note(from: NodeID(UInt64(place + 1)), note))

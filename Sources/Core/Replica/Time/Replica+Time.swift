@@ -168,8 +168,12 @@ extension Replica {
     mutating func receive(_ note: ReplicaNote, from node: NodeID, _ now: Instant, _ effects: inout ReplicaEffects) {
         switch note {
         case .question(let reading):
+            let before = clock.stamp(at: now)
             if !time.isSettled { clock.learn(reading, now: now) }
-            send(.answer(clock.reading(isSource: time.isSettled, now: now), asked: reading.instant), to: node, &effects)
+            let own = clock.reading(isSource: time.isSettled, now: now)
+            send(.answer(own, asked: reading.instant), to: node, &effects)
+            // A reading that was held up on its way sets the time back by as much, so a fresh one is asked for.
+            if before > own.stamp + Self.dateTolerance { send(.question(own), to: node, &effects) }
         case .answer(let reading, let asked):
             if !time.isSettled { clock.learn(reading, now: now) }
             clock.note(date: reading.date, of: node, asked: Instant(nanoseconds: asked), now: now)
