@@ -101,9 +101,14 @@ def prometheus():
 
 
 @needs_promtool
-def test_the_rules_pass_the_linter_and_their_own_tests():
+def test_the_rules_pass_the_linter():
     run(find("promtool"), "check", "rules", "--lint-fatal", FOLDER / "alerts.yml")
-    run(find("promtool"), "test", "rules", *sorted(FOLDER.glob("tests/*.yml")))
+
+
+@needs_promtool
+@pytest.mark.parametrize("path", sorted(FOLDER.glob("tests/*.yml")), ids=lambda path: path.stem)
+def test_the_rules_pass_their_own_tests(path):
+    run(find("promtool"), "test", "rules", path)
 
 
 def test_each_rule_is_tested_both_firing_and_silent():
