@@ -80,6 +80,12 @@ from_conda_forge() {
     micromamba create -qy -p "$folder" --override-channels -c conda-forge "$@" >/dev/null
 }
 
+# Tests that compare answers take current servers, since the machine's Redis may have mistakes that were mended since.
+control_servers() {
+    from_conda_forge .build-tools/redis-8 redis-server=8 || skipped "Redis 8 could not be installed with micromamba."
+    from_conda_forge .build-tools/valkey-9 valkey-server=9 || skipped "Valkey 9 could not be installed with micromamba."
+}
+
 helm_program() { command -v helm >/dev/null || from_conda_forge .build-tools/helm kubernetes-helm; }
 
 release_tools() {
@@ -111,6 +117,7 @@ case ${1:-build} in
         ;;
     quick)
         ensure redis-server:redis-server redis-cli:redis-tools openssl:openssl setpriv:util-linux shellcheck:shellcheck
+        control_servers
         ;;
     python)
         ensure python3:python3 setpriv:util-linux
@@ -157,7 +164,8 @@ case ${1:-build} in
         python_packages
         ;;
     valkey)
-        ensure python3:python3 setpriv:util-linux tclsh:tcl redis-server:redis-server
+        ensure python3:python3 setpriv:util-linux tclsh:tcl
+        control_servers
         python_packages
         ;;
     test)
@@ -171,10 +179,7 @@ case ${1:-build} in
         helm_program || skipped "helm is missing, and could not be installed with micromamba."
         command -v actionlint >/dev/null || from_conda_forge .build-tools/actionlint actionlint \
             || skipped "actionlint is missing, and could not be installed with micromamba."
-        from_conda_forge .build-tools/redis-8 redis-server=8 \
-            || skipped "Redis 8 could not be installed with micromamba."
-        from_conda_forge .build-tools/valkey-9 valkey-server=9 \
-            || skipped "Valkey 9 could not be installed with micromamba."
+        control_servers
         release_tools
         prometheus_programs || skipped "prometheus and promtool are missing, and could not be downloaded."
         # Ubuntu has Chromium only as a snap, so the dashboard's test is skipped there unless you install it.

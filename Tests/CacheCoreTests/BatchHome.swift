@@ -160,7 +160,7 @@ struct BatchHome {
                 )
                 drafts[key]?.keepsEffect = true
             }
-            let answer = drafts[key]?.carryOut(operation, valueBytes: CacheLimits.valueBytes).answer
+            let answer = drafts[key]?.carryOut(operation, valueBytes: CacheLimits.valueBytes, today: 0).answer
             if case .count(let count) = answer { counts.append(UInt8(clamping: count)) }
         }
         return BatchOutcome(keys: drafts.map { UsedKey($0.key, $0.value, isUse: true) }, answer: counts)

@@ -192,10 +192,10 @@ struct CacheCodecTests {
     @Test("bytes and bounds are those of the released version") func releasedFormat() {
         var samples = CacheSamples(seed: 13)
         let requests = (0..<60).map { _ in samples.request() }
-        #expect(formatPin(requests, HomeRequest.encode, HomeRequest.init(decoding:)) == "f8135956 e620c076")
+        #expect(formatPin(requests, HomeRequest.encode, HomeRequest.init(decoding:)) == "f8135956 89d075d1")
         let notices = (0..<60).map { _ in samples.notice() }
-        #expect(formatPin(notices, CacheNotice.encode, CacheNotice.init(decoding:)) == "99a24a8f af4b8b07")
+        #expect(formatPin(notices, CacheNotice.encode, CacheNotice.init(decoding:)) == "99a24a8f 238a4758")
         let commands = (0..<60).map { _ in samples.command() }
-        #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "5ad2eb26 bc534827")
+        #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "5ad2eb26 ca7198d8")
     }
 }

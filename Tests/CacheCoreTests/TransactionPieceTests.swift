@@ -70,7 +70,7 @@ struct TransactionPieceTests {
         var draft = KeyDraft()
         var copies: [KeyDraft] = []
         for push in pushes {
-            _ = draft.carryOut(push, valueBytes: .max)
+            _ = draft.carryOut(push, valueBytes: .max, today: 0)
             copies.append(draft)
         }
         #expect(copies.map(\.operations) == pushes.indices.map { Array(pushes[...$0]) })

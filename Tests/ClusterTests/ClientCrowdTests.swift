@@ -48,6 +48,30 @@ extension RealProcesses {
             }
         }
 
+        @Test("a deadlock is found although the client's places for waiters are taken")
+        func deadlockBeyondLimit() async throws {
+            try await withClient(waitingLimit: 1) { client in
+                let (one, other) = try await (client.openSession(), client.openSession())
+                _ = try await (one.lock("left"), other.lock("right"))
+                let crowd = Task { try await client.withLock("left", wait: .forever) { _ in } }
+                defer { crowd.cancel() }
+                try await eventually("the place is taken") { try await client.lockInfo("left")?.waiters.count == 1 }
+                let code = await withTaskGroup(of: SynclineError.Code?.self) { group in
+                    for (session, name) in [(one, "right"), (other, "left")] {
+                        group.addTask {
+                            do { _ = try await session.lock(name, wait: .upTo(.seconds(30))) } catch {
+                                return (error as? SynclineError)?.code
+                            }
+                            return nil
+                        }
+                    }
+                    defer { group.cancelAll() }
+                    return await group.next() ?? nil
+                }
+                #expect(code == .deadlock)
+            }
+        }
+
         @Test("more receives than may wait at the node all get their messages")
         func receives() async throws {
             try await withClient(waitingLimit: 2) { client in

@@ -26,7 +26,9 @@ struct KeyShardsTests {
         var older = cluster.map
         older.level = ClusterMap.pieceLevel - 1
         var (one, other) = (ByteWriter(), ByteWriter())
-        one.put(cluster.map)
+        var previous = cluster.map
+        previous.level = ClusterMap.pieceLevel
+        one.put(previous)
         other.put(older)
         #expect(shards == Array(0..<8) && one.bytes.count == other.bytes.count)
     }

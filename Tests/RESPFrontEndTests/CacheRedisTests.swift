@@ -26,9 +26,6 @@ struct CacheRedisTests {
         // Redis checks the time only when it has found the key.
         "GETEX missing EX 0": Difference(redis: null, ours: "-ERR invalid expire time in 'getex' command/"),
         "GETEX missing PX x": Difference(redis: null, ours: "-ERR value is not an integer or out of range/"),
-        // Of Redis 8 and Valkey.
-        "SET a 1 IFEQ 2": Difference(redis: "-ERR syntax error/", ours: null),
-        "SET a 1 IFNE 2": Difference(redis: "-ERR syntax error/", ours: "+OK/"),
         // Ours alone.
         "SET a 1 IFVERSION 5000": Difference(redis: "-ERR syntax error/", ours: null),
         "SET a 1 DURABILITY local": Difference(redis: "-ERR syntax error/", ours: "+OK/"),
@@ -42,7 +39,7 @@ struct CacheRedisTests {
     private static let transactionDifferences: [String: Difference] = [
         // Redis keeps what a script wrote before its error.
         "GET half": Difference(redis: "$1/1/", ours: null),
-        // Redis 7.0 goes on after a nested MULTI. Valkey aborts, as we do.
+        // Redis goes on after a nested MULTI. Valkey aborts, as we do.
         "Exec": Difference(redis: "*0/", ours: "-EXECABORT Transaction discarded because of previous errors./"),
         // No commit can hold all keys.
         "FLUSHDB": Difference(redis: "+QUEUED/", ours: "-UNSUPPORTED Command not allowed inside a transaction/"),
@@ -80,7 +77,7 @@ struct CacheRedisTests {
     }
 
     private func withServers(_ body: (RawTalk, RawTalk) async throws -> Void) async throws {
-        let redis = try await RedisProcess.start()
+        let redis = try RedisProcess.control()
         defer { redis.kill() }
         let ports = try await LoopPorts()
         let loop = ports.loop
@@ -91,7 +88,7 @@ struct CacheRedisTests {
             configuration: RESPServerConfiguration(port: 0),
             identity: ServerIdentity(nodeName: "node-0", version: "0.1.0"),
             group: loop,
-            administration: NodeRequests(FakeAdministration()),
+            administration: NodeRequests(FakeAdministration(cluster: FakeCluster(isUpgraded: true))),
             observer: SilentObserver(),
             logger: Logger(label: "test"),
             requests: AsyncRequests(loops: [loop], cache: { _ in cache.value }, port: ports.provider)

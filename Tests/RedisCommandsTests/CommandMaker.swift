@@ -41,6 +41,7 @@ struct CommandMaker {
         XAUTOCLAIM x group consumer idle span COUNT,count? JUSTID?
         XCLAIM x group consumer idle id+ IDLE,5000000? RETRYCOUNT,count? FORCE? JUSTID? LASTID,id?
         XINFO STREAM,x|GROUPS,x|CONSUMERS,x,group; XINFO STREAM x FULL COUNT,count?
+        XREAD COUNT,count? STREAMS x,x,last,id|x,last; HSCAN h 0 COUNT 1000 NOVALUES
         XSETID x id ENTRIESADDED,count? MAXDELETEDID,id?
         GEOADD map NX|XX? CH? place,name+; GEOPOS|GEOHASH map name+; GEODIST map name name unit?
         GEOSEARCH map FROMMEMBER,name|FROMLONLAT,place BYRADIUS,size|BYBOX,size,size unit found
@@ -56,7 +57,7 @@ struct CommandMaker {
         "score": "0|1|1|2|-1|1.5|-2.25|1e3|1|2|3|4|inf|-inf", "bound": "score|-inf|+inf|(1|(2|(-inf|(inf|(0",
         "window": "LIMIT,count,count", "lex": "-|-|+|+|[m1|(m1|[m3|(m5|[m|(|[m7", "span": "-|-|+|+|id|id|after",
         "trim": "MAXLEN,count|MAXLEN,=,20|MINID,id", "group": "g|g|g|g|f", "consumer": "c|c|ab",
-        "idle": "0|0|1000000", "size": "0|50|300", "unit": "km|MI",
+        "idle": "0|0|1000000", "size": "0|50|300", "unit": "km|MI", "last": "+",
     ]
 
     static let keys = ["h", "s", "z", "l", "x"].flatMap { type in (0..<3).map { "\(type)\($0)" } } + ["flat"]

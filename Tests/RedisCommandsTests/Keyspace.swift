@@ -70,7 +70,7 @@ struct Keyspace: CollectionKeys {
         var lines = Lines(isRESP3: isRESP3)
         undo = []
         do {
-            let context = FixedContext(now: Int64(now), seed: random.next())
+            let context = FixedContext(now: Int64(now), seed: random.next(), isUpgraded: countsRemovals)
             let parsed = try context.parse(words).command
             let request =
                 switch parsed.request {

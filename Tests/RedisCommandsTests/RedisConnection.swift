@@ -2,14 +2,14 @@
 import Glibc
 import SynclineTestSupport
 
-/// A blocking connection to a Redis of its own.
+/// A blocking connection to a current Redis or Valkey of its own.
 final class RedisConnection {
     private let server: RedisProcess
     private let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
     private var input: ArraySlice<UInt8> = []
 
-    init() throws {
-        server = try RedisProcess.start(options: [])
+    init(isValkey: Bool) throws {
+        server = try RedisProcess.control(isValkey: isValkey)
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_port = in_port_t(server.port).bigEndian

@@ -63,6 +63,37 @@ struct GatheredPublishTests {
         router.receive(reply, shard: .system, id: id, from: leader, now: start, into: &effects)
     }
 
+    @Test("a publish names the latest unanswered one to its queue, also when it is sent again")
+    func follows() {
+        var effects = RouterEffects()
+        var router = makeRouter(&effects)
+        router.ordersPublishes = true
+        for (caller, queue) in (["q", "other", "q", "q"] as [Name]).enumerated() {
+            submit(publish("a", to: queue), UInt64(caller), &router, &effects)
+            flush(start, &router, &effects)
+        }
+        #expect(effects.send.map(\.request.follows) == [nil, nil, 1, 3])
+        answer(.published([ids[0]]), 2, &router, &effects)
+        effects.removeAll()
+        router.tick(now: start + .milliseconds(1_500), into: &effects)
+        #expect(effects.send.map(\.request.follows) == [nil, nil, 1])
+    }
+
+    @Test("a leader takes a publish only behind the one that it follows")
+    func overtaking() throws {
+        var solo = try SoloReplica()
+        func send(_ number: UInt64, after earlier: UInt64?) -> Bool {
+            let (id, request) = (RequestID(origin: 7, number: number), Request.queue(.publish(publish("\(number)"))))
+            var routed = RoutedRequest(shard: .system, id: id, acknowledgedBelow: 1, request: request)
+            routed.follows = earlier
+            return if case .answer? = solo.step(.request(from: leader, routed)).replies.first?.reply { true } else {
+                false
+            }
+        }
+        let taken = [send(2, after: 1), send(1, after: nil), send(2, after: 1)]
+        #expect(taken == [false, true, true])
+    }
+
     @Test("what one turn brings for a queue is one request, and each caller gets the ids of its own messages")
     func together() {
         var effects = RouterEffects()

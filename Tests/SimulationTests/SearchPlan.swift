@@ -134,6 +134,8 @@ struct SearchPlan: CustomTestStringConvertible {
         Self("blocking-pops", reaches: [.popWaited, .popAbandoned]),
         Self("commands", seeds: 8, reaches: [.everyCommandServed, .doubtResolved, .subscriberClosed]),
         Self("groups-and-events", reaches: [.groupWaited, .entryClaimed, .eventHeard]),
+        Self("event-hand-overs", reaches: [.eventHeard, .leadershipTransferred]),
+        Self("turns", seeds: 6, reaches: [.waiterServedFirst, .messagePublished]),
         Self("commands-in-pieces", seeds: 6, reaches: [.pieceFollowed]),
         Self("pieces", seeds: 8, reaches: [.pieceFollowed, .commitDecided]),
         Self("one-store", seeds: 8, reaches: [.storeEvicted, .storeDrained]),

@@ -63,8 +63,8 @@ struct GrowthFormatTests {
     @Test("commands, messages and records come back as they were, and keep their bytes")
     func formats() throws {
         #expect(try reread(commands) == commands && reread(messages) == messages && reread(records) == records)
-        #expect(formatPin(commands, ClusterCommand.encode, ClusterCommand.init(decoding:)) == "f1f7fb3e 88463ef9")
-        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "14a827ef 1c0603d0")
+        #expect(formatPin(commands, ClusterCommand.encode, ClusterCommand.init(decoding:)) == "f1f7fb3e ebfb1ab9")
+        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "14a827ef 284daea4")
         #expect(formatPin(records, LogRecord.encode, LogRecord.init(decoding:)) == "53ce89d4 b00a6a64")
     }
 

@@ -71,9 +71,9 @@ struct TransactionFormatTests {
         let entry = CacheCommand.commit(.piece(id, piece, TransactionPart([step])))
         #expect(try reread(requests) == requests && reread(entry) == entry)
         #expect(
-            formatPin(requests, TransactionRequest.encode, TransactionRequest.init(decoding:)) == "9243a528 e7c3e768"
+            formatPin(requests, TransactionRequest.encode, TransactionRequest.init(decoding:)) == "9243a528 456d79d5"
         )
-        #expect(formatPin([entry], CacheCommand.encode, CacheCommand.init(decoding:)) == "522a10ee 1d867bfd")
+        #expect(formatPin([entry], CacheCommand.encode, CacheCommand.init(decoding:)) == "522a10ee f163db93")
         step.defersExpiry = true
         step.credit = 1 << 30
         #expect(try reread(step) == step)
@@ -83,7 +83,7 @@ struct TransactionFormatTests {
     func formats() throws {
         let responses: [CacheResponse] = [.commit(.crowded), .finished(id)]
         #expect(try reread(messages) == messages && reread(commands) == commands && reread(responses) == responses)
-        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "37df3fe9 ed1ecc5d")
+        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "37df3fe9 b30663cc")
         #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "2f0fd8bd 5da34455")
         #expect(formatPin(responses, CacheResponse.encode, CacheResponse.init(decoding:)) == "96479003 492e5c8e")
 

@@ -30,7 +30,7 @@ struct ZoneFormatTests {
         let messages: [PeerMessage] = [.map(map), .report(report)]
         let commands: [ClusterCommand] = [.setZone(NodeID(1), Zone("a")), .setZone(NodeID(1), nil)]
         #expect(try reread(messages) == messages && reread(commands) == commands)
-        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "6a32a17d 244f732e")
+        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "6a32a17d 991cc93d")
         #expect(formatPin(commands, ClusterCommand.encode, ClusterCommand.init(decoding:)) == "79636cc4 d0d29884")
     }
 

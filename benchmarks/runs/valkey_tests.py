@@ -14,19 +14,15 @@ from collections.abc import Iterator
 
 from harness import Cluster
 from support.growth import begun
-from support.redis_server import redis_server
+from support.redis_server import CONTROL, redis_server
 
 FOLDER = pathlib.Path(__file__).resolve().parent / "compatibility"
 UNITS = ["multi", "scripting", "type/hash", "type/set", "type/zset", "type/list", "type/stream", "type/stream-cgroups",
-         "pubsub", "pubsubshard", "scan", "keyspace", "bitfield", "bitops", "hyperloglog", "geo"]
+         "pubsub", "pubsubshard", "scan", "keyspace", "bitfield", "bitops", "hyperloglog", "geo", "tracking"]
 # The Redis of `--redis` lacks these as Syncline does, so it shows a test that the list should name.
-MISSING = ["CONFIG", "DUMP", "FUNCTION", "PFDEBUG", "PFSELFTEST", "RESTORE", "SORT", "SWAPDB"]
-# Syncline must pass these, although Redis 7.0 does not.
-BEYOND_REDIS = ["~ ZRANK/ZREVRANK basics - *", "~ ZRANK - after deletion - *", "Nested MULTI are not allowed",
-                "~ EVAL - Scripts do not block on b*", "~ EVAL - Scripts do not block on XREAD*",
-                "~ Blocking XREADGROUP: key *", "Blocking XREADGROUP: flushed DB",
-                "XSETID cannot set smaller ID than current MAXDELETEDID", "~ BIT* illegal arguments",
-                "~ BIT* against non-integer value"]
+MISSING = ["DUMP", "FUNCTION", "PFDEBUG", "PFSELFTEST", "RESTORE", "SORT", "SWAPDB"]
+# Syncline must pass these, although Redis does not.
+BEYOND_REDIS = ["Nested MULTI are not allowed"]
 
 
 def run_unit(checkout: pathlib.Path, port: int, unit: str, skip_path: str) -> dict[str, list[str]]:
@@ -52,8 +48,8 @@ def report(title: str, counts: collections.Counter[str]) -> None:
 @contextlib.contextmanager
 def server(cluster: Cluster, is_redis: bool) -> Iterator[int]:
     if is_redis:
-        settings = "\n".join(["notify-keyspace-events KEA", *(f'rename-command {name} ""' for name in MISSING)])
-        with redis_server(cluster.folder, settings=settings) as (port, _):
+        settings = "\n".join(f'rename-command {name} ""' for name in MISSING)
+        with redis_server(cluster.folder, settings=settings, program=CONTROL) as (port, _):
             yield port
     else:
         cluster.start()
@@ -65,7 +61,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("checkout", type=pathlib.Path)
     parser.add_argument("units", nargs="*", help=f"Any of {', '.join(UNITS)}. The default is all.")
-    parser.add_argument("--redis", action="store_true", help="Test a Redis 7.0 instead, as a check of the list.")
+    parser.add_argument("--redis", action="store_true", help="Test Redis 8 instead, as a check of the list.")
     options = parser.parse_intermixed_args()
     if not (options.checkout / "tests/test_helper.tcl").exists():
         parser.error(f"{options.checkout} is no checkout of Valkey")

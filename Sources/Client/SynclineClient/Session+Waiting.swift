@@ -66,6 +66,8 @@ extension Session {
         if case .upTo(let duration) = wait { state.deadline = .now + duration }
         while true {
             if let end = handle.end { throw await ended(end, request, state.isUnknown ? sequence : nil) }
+            // Only a party that holds something can be part of a deadlock, so the cluster has to see its waits.
+            if hasOwner || tokens.count > 0 { client.waitingRoom.admit(ticket) }
             guard let value = try await client.waitOnce(&state, handle, { request.make($0, sequence) }) else {
                 continue
             }

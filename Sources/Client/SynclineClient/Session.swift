@@ -13,14 +13,24 @@ public final class Session: Sendable {
     public let id: String
     /// What every request of this session names.
     let keeper: SessionKeeper
+    /// Whether other sessions may count as the same party in a deadlock.
+    let hasOwner: Bool
     let client: SynclineClient
     let namespace: String
     let tokens = HeldTokens()
     private let task: Task<Void, Never>
 
-    init(id: String, namespace: String, client: SynclineClient, lease: SessionLease, renewals: CommandChannel) {
+    init(
+        id: String,
+        namespace: String,
+        hasOwner: Bool = false,
+        client: SynclineClient,
+        lease: SessionLease,
+        renewals: CommandChannel
+    ) {
         self.id = id
         self.namespace = namespace
+        self.hasOwner = hasOwner
         self.client = client
         let keeper = SessionKeeper(id: id, lease: lease, renewals: renewals, logger: client.configuration.logger)
         self.keeper = keeper

@@ -61,7 +61,8 @@ public final class SynclineClient: Sendable {
         /// How long a request may take with all its attempts. The wait for a lock is added to this.
         public var requestTimeout: Duration = .seconds(10)
         /// How many requests may wait at the nodes for locks or messages, where each needs a connection. Further ones
-        /// wait in the client, and ask every few seconds whether they need to.
+        /// wait in the client, and ask every few seconds whether they need to. A session that holds a lock or has an
+        /// owner always waits at the nodes, so that deadlock detection sees it.
         public var waitingLimit = 256
         /// How long to keep trying if every endpoint refuses connections and none has ever answered, which usually
         /// means a wrong address. With nil, the client tries for as long as the request may take.
@@ -169,6 +170,7 @@ public final class SynclineClient: Sendable {
         return Session(
             id: id,
             namespace: namespace,
+            hasOwner: !owner.isEmpty,
             client: self,
             lease: SessionLease(ttl: ttl, sent: reply.firstSent),
             renewals: renewals

@@ -30,7 +30,7 @@ final class WaitingRoom: Sendable {
 
     private struct State {
         var free: Int
-        /// Tickets that are over stay until they reach the front, or until they are the majority.
+        /// Tickets that wait no longer stay until they reach the front, or until they are the majority.
         var queue = CircularBuffer<Ticket>()
         var over = 0
     }
@@ -45,12 +45,22 @@ final class WaitingRoom: Sendable {
         return ticket
     }
 
+    /// Lets a request pass whatever the limit.
+    func admit(_ ticket: Ticket) {
+        change { state in
+            guard !ticket.isAdmitted else { return }
+            state.free -= 1
+            state.over += 1
+            ticket.phase.withLock { $0 = .admitted }
+        }
+    }
+
     func leave(_ ticket: Ticket) {
         change { state in
             if ticket.isAdmitted { state.free += 1 } else { state.over += 1 }
             ticket.phase.withLock { $0 = .over }
             guard state.over * 2 > state.queue.count else { return }
-            state.queue.removeAll { $0.phase.withLock { $0 == .over } }
+            state.queue.removeAll { $0.phase.withLock { $0 != .queued } }
             state.over = 0
         }
     }

@@ -11,6 +11,8 @@ struct Handover: Sendable {
         var commit: LogIndex
         let began: Instant
         var asked = false
+        /// The moment from which the target has had the whole log, until it is asked.
+        var waitingSince: Instant?
     }
 
     /// The pause between two automatic attempts; doubled after each that did not last.
@@ -57,7 +59,17 @@ struct Handover: Sendable {
         ended()
     }
 
-    mutating func asked() {
+    mutating func holdSuccessor(_ now: Instant, atLeast patience: Interval) {
+        guard let deadline = transfer?.deadline, transfer?.waitingSince == nil else { return }
+        transfer?.waitingSince = now
+        transfer?.deadline = max(deadline, now + patience)
+    }
+
+    /// The election keeps the time that it had before the target waited.
+    mutating func asked(_ now: Instant) {
+        if let since = transfer?.waitingSince.take(), let deadline = transfer?.deadline {
+            transfer?.deadline = deadline + now.since(since)
+        }
         transfer?.asked = true
         timeoutNowSent = true
     }
@@ -120,6 +132,7 @@ extension Raft {
     /// So does the target of a leader that has to leave. New proposals would only wait behind that backlog.
     private mutating func expireTransfer(_ now: Instant, _ effects: inout RaftEffects) {
         guard let transfer = handover.transfer, now >= transfer.deadline else { return }
+        guard transfer.waitingSince == nil else { return releaseSuccessor(&effects) }
         handover.ended()
         guard !transfer.asked, commitIndex < log.lastIndex, let position = followerPosition(transfer.target) else {
             return
@@ -170,11 +183,20 @@ extension Raft {
         guard let transfer = handover.transfer, !transfer.asked, let position = followerPosition(transfer.target),
             followers[position].match == log.lastIndex
         else { return }
+        guard !holdsSuccessors else { return handover.holdSuccessor(clock, atLeast: configuration.electionMin) }
+        askToTakeOver(followers[position], &effects)
+    }
+
+    package var isSuccessorWaiting: Bool { handover.transfer?.waitingSince != nil }
+
+    mutating func releaseSuccessor(_ effects: inout RaftEffects) {
+        guard let transfer = handover.transfer, transfer.waitingSince != nil else { return }
+        guard let position = followerPosition(transfer.target) else { return handover.ended() }
         askToTakeOver(followers[position], &effects)
     }
 
     private mutating func askToTakeOver(_ target: Progress, _ effects: inout RaftEffects) {
-        handover.asked()
+        handover.asked(clock)
         effects.sendNow.append(Envelope(to: target.replica, message: .timeoutNow(term: term)))
     }
 

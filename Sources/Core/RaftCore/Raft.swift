@@ -35,6 +35,8 @@ package struct Raft: Sendable {
     package var catchUpWindow = 1 << 20
     /// The factor on `maxUncommittedBytes`, for a shard that does the work of several.
     package var uncommittedWeight = 1
+    /// Whether a transfer waits for `RaftInput.successorMayBegin`, for about an election's timeout at most.
+    package var holdsSuccessors = false
 
     var quorum: Quorum
     var goal: MembershipGoal?
@@ -144,6 +146,7 @@ package struct Raft: Sendable {
         case .peerDisconnected(let peer): peerDisconnected(peer, clock)
         case .peerConnected(let peer): peerConnected(peer, clock)
         case .transferLeadership(let target): transferLeadership(to: target, clock, &effects)
+        case .successorMayBegin: releaseSuccessor(&effects)
         case .reluctance(let reluctance): self.reluctance = reluctance
         case .snapshotTaken(let snapshot): snapshotTaken(snapshot, &effects)
         case .snapshotChunkRead(let peer, let snapshot, let offset, let bytes, let checksum):

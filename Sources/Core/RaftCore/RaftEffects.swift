@@ -38,6 +38,8 @@ package enum RaftInput: Sendable {
     case peerConnected(NodeID)
     /// Hand leadership to this voter, or to the most caught-up one.
     case transferLeadership(to: NodeID?)
+    /// The answer to `Raft.isSuccessorWaiting`.
+    case successorMayBegin
     /// However reluctant a replica is, it still stands for election when nobody leads.
     case reluctance(Reluctance)
     /// A local snapshot of the state machine at this position is durable: earlier entries may go.

@@ -2,7 +2,7 @@
 package import Logging
 package import NIOCore
 import Synchronization
-import SynclineCacheCore
+package import SynclineCacheCore
 import SynclineFormats
 import SynclineLoopSupport
 package import SynclinePorts
@@ -68,11 +68,14 @@ package final class RESPServices: CommandContext {
         }
     }
 
+    package var isUpgraded: Bool { administration.isUpgraded }
+
     package func makeSeed() -> UInt64 { .random(in: 0 ... .max) }
 
-    package func info(sections: [String], for login: Login) -> String {
+    package func info(sections: [String], keys: [KeyFigures], for login: Login) -> String {
         let facts = ServerInfo.Facts(services: self, protocolPort: configuration.port, now: .now())
-        return ServerInfo.info(ServerInfo.sections(sections, for: login), facts, nil, keys: [])
+        let counts = CacheDatabase.all.map { $0.number < keys.count ? keys[$0.number] : nil }
+        return ServerInfo.info(ServerInfo.sections(sections, for: login), facts, nil, keys: counts)
     }
 
     var cacheRefusal: String { (configuration.filter.refusal(.cache) ?? .unanswered).line }

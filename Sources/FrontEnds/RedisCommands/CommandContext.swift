@@ -9,10 +9,12 @@ package protocol CommandContext: AnyObject, Sendable {
     var table: CommandTable { get }
     var encoder: CacheEncoder { get }
     var logger: Logger { get }
+    /// Whether no member runs 0.14.0, so that every node knows the operations of this release.
+    var isUpgraded: Bool { get }
     /// Returns a random number, from which every replica will draw the same members.
     func makeSeed() -> UInt64
-    /// Returns as much of `INFO` as needs no wait.
-    func info(sections: [String], for login: Login) -> String
+    /// Returns as much of `INFO` as needs no wait, with these counts of the first databases.
+    func info(sections: [String], keys: [KeyFigures], for login: Login) -> String
 }
 
 extension Command {

@@ -30,6 +30,8 @@ final class ScriptRunner: ScriptRun {
     /// The script waits for the answer to this command.
     private var pending: ParsedCommand?
     private var isPendingLook = false
+    /// The sections of an `INFO` that waits for the counts of the databases, and those that it has.
+    private var counting: (sections: [String], keys: [KeyFigures])?
     /// The receivers at all nodes of the channels on which the script has published and has used the answer.
     private var receivers: [Topic: CacheResult] = [:]
     /// The time, which is fixed at the first look at it.
@@ -59,6 +61,7 @@ final class ScriptRunner: ScriptRun {
     func takeUsedSteps() -> Int { machine.takeUsedSteps() }
 
     func advance(on overlay: inout TransactionOverlay) -> ScriptProgress {
+        if let counting { return .asks(.count(CacheDatabase.all[counting.keys.count])) }
         if let command = pending { return perform(command, on: &overlay) ?? .worked(0) }
         switch machine.run(steps: ScriptLimits.stepsPerSlice) {
         case .paused: return .worked(ScriptLimits.stepsPerSlice)
@@ -142,6 +145,11 @@ final class ScriptRunner: ScriptRun {
     }
 
     func answer(_ result: CacheResult) {
+        if let (sections, keys) = counting.take() {
+            guard case .figures(let figures) = result else { return answer(result, shape: .plain) }
+            guard keys.count + 1 == CacheDatabase.count else { return counting = (sections, keys + [figures]) }
+            return machine.resume(with: info(sections, keys: keys + [figures]))
+        }
         guard case .publish(let message) = pending?.request else {
             return answer(result, shape: pending?.shape ?? .plain)
         }
@@ -163,7 +171,7 @@ final class ScriptRunner: ScriptRun {
             // It asks the system, which takes as long as a whole slice.
             if local == .info { steps += ScriptLimits.stepsPerSlice }
             if local == .info, host.isGuest { host.needsOwnNode = true }
-            machine.resume(with: try answer(local, arguments))
+            if let reply = try answer(local, arguments) { machine.resume(with: reply) }
             return nil
         }
         guard let database else { throw RedisError(line: Problem.noDatabase.line) }
@@ -184,7 +192,8 @@ final class ScriptRunner: ScriptRun {
         return command
     }
 
-    private func answer(_ command: Local, _ arguments: RESPArguments) throws(RedisError) -> ScriptReply {
+    /// Returns nil if the answer has to wait.
+    private func answer(_ command: Local, _ arguments: RESPArguments) throws(RedisError) -> ScriptReply? {
         switch command {
         case .ping where arguments.count == 1: return .status("PONG")
         case .ping, .echo:
@@ -200,8 +209,17 @@ final class ScriptRunner: ScriptRun {
             return .array([now.seconds, now.microseconds].map { .bulk(Array(String($0).utf8)) })
         case .info:
             let sections = (1..<arguments.count).map { arguments.quoted($0).lowercased() }
-            return .bulk(Array(context.info(sections: sections, for: host.accessContext.login).utf8))
+            // Counting holds up writers, so it is not for a script that only wants to know the version.
+            let login = host.accessContext.login
+            guard sections.contains("keyspace"), CacheRequest.count(.zero).permissions(of: login).allSatisfy(login.may)
+            else { return info(sections, keys: []) }
+            counting = (sections, [])
+            return nil
         }
+    }
+
+    private func info(_ sections: [String], keys: [KeyFigures]) -> ScriptReply {
+        .bulk(Array(context.info(sections: sections, keys: keys, for: host.accessContext.login).utf8))
     }
 }
 

@@ -68,9 +68,13 @@ private final class DecryptedKeys: LeaderKeys {
         return try values.seal(value, key)
     }
 
+    var wantsEvents: Bool { stored.wantsEvents }
+
+    var today: UInt64 { stored.today }
+
     var version: CacheVersion { stored.version }
 
-    func count(in database: CacheDatabase) -> Int? { stored.count(in: database) }
+    func count(in database: CacheDatabase) -> KeyFigures? { stored.count(in: database) }
 
     func keys(in database: CacheDatabase) -> [CacheKey]? { stored.keys(in: database) }
 

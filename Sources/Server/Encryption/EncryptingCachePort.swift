@@ -278,6 +278,10 @@ package final class EncryptingCachePort: CachePort {
 
     package var sharesLines: Bool { inner.sharesLines }
 
+    package var takesEvents: Bool { inner.takesEvents }
+
+    package var today: UInt64 { inner.today }
+
     package var countedHits: Int { inner.countedHits }
 
     package func discount(hits: Int) { inner.discount(hits: hits) }

@@ -107,16 +107,20 @@ final class EncryptingWriter {
         _ operation: CacheOperation,
         _ queue: KeyQueue,
         _ write: Write,
+        events: [ChangeCauses] = [],
         _ completion: @escaping (CacheWriteResult) -> Void
     ) {
         var options = write.options
+        if port.takesEvents { options.events = events }
         options.timeout = stepTime(write)
         do {
             let sealed = try values.seal(operation, queue.key)
             guard let hold = queue.hold.take() else {
                 return port.write(queue.key, sealed, options, completion: completion)
             }
-            port.commit(CacheTransaction([TransactionStep(queue.key, [sealed])]), through: hold, options) {
+            var step = TransactionStep(queue.key, [sealed])
+            if !options.events.isEmpty, operation != .get { step.events = options.events }
+            port.commit(CacheTransaction([step]), through: hold, options) {
                 if case .conflict = $0 { return completion(.answered(.notDone, version: .zero)) }
                 completion(CacheWriteResult(ofOnlyStep: $0))
             }
@@ -151,7 +155,8 @@ final class EncryptingWriter {
         case .found(let read):
             do {
                 let isOld = read.value.map { !values.cipher.isCurrent($0, name: queue.key.name) } ?? false
-                var round = EncryptionRound(read, opened: try values.open(read.value, queue.key), needsReseal: isOld)
+                let opened = try values.open(read.value, queue.key)
+                var round = EncryptionRound(read, opened: opened, needsReseal: isOld, today: port.today)
                 for write in queue.waiting {
                     guard write.options == first.options, round.take(write.change) else { break }
                 }
@@ -167,7 +172,7 @@ final class EncryptingWriter {
             return endRound(queue, round.results(version))
         }
         let sent = loop.now
-        send(operation, queue, first) { [self] result in
+        send(operation, queue, first, events: round.events) { [self] result in
             switch result {
             case .answered(success, let version):
                 endRound(queue, round.results(version), rest: queue.isAdvancing ? .zero : rest(after: loop.now - sent))

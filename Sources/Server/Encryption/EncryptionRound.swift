@@ -11,12 +11,15 @@ struct EncryptionRound {
 
     private let stored: CacheRead
     private let needsReseal: Bool
+    private let today: UInt64
     private var draft: KeyDraft
     private var answers: [CacheAnswer] = []
     private var lastChange: Int?
     private var bytes = 0
+    private(set) var events: [ChangeCauses] = []
 
-    init(_ stored: CacheRead, opened: [UInt8]?, needsReseal: Bool) {
+    init(_ stored: CacheRead, opened: [UInt8]?, needsReseal: Bool, today: UInt64) {
+        self.today = today
         self.stored = stored
         self.needsReseal = needsReseal
         draft = KeyDraft(
@@ -55,7 +58,13 @@ struct EncryptionRound {
     }
 
     private mutating func carryOut(_ operation: CacheOperation) {
-        let (answer, isChange) = draft.carryOut(operation, valueBytes: CountedCipher.valueBytes)
+        let (answer, isChange, causes) = draft.carryOut(
+            operation,
+            valueBytes: CountedCipher.valueBytes,
+            today: today,
+            wantsEvents: true
+        )
+        if let causes { events.append(causes) }
         if isChange { lastChange = count }
         answers.append(answer)
     }

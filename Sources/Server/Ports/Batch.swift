@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineCacheCore
 
+package protocol DateSource: AnyObject {
+    /// The milliseconds since 1970.
+    var today: UInt64 { get }
+}
+
 /// Where a transaction finds its keys without waiting: in the node's lines, or at their leader.
-package protocol KeySource: AnyObject {
+package protocol KeySource: DateSource {
     /// Returns nil if the key cannot be had at once. The transaction is then undone.
     func value(of key: CacheKey) -> LineData?
 }
@@ -11,9 +16,11 @@ package protocol KeySource: AnyObject {
 package protocol LeaderKeys: KeySource {
     /// The version that the batch's changes will have.
     var version: CacheVersion { get }
+    /// Whether anybody listens to keyspace events or follows prefixes.
+    var wantsEvents: Bool { get }
 
     /// These three answer for the whole cluster. They return nil if they cannot, and the transaction is then undone.
-    func count(in database: CacheDatabase) -> Int?
+    func count(in database: CacheDatabase) -> KeyFigures?
     func keys(in database: CacheDatabase) -> [CacheKey]?
     func page(from cursor: UInt64, count: Int, in database: CacheDatabase, only type: KeyType?) -> CachePage?
 }

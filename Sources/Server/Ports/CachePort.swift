@@ -6,7 +6,7 @@ package import SynclinePrimitives
 ///
 /// Confined to its event loop: every call is made there and every completion arrives there, exactly once, possibly
 /// before the call returns.
-package protocol CachePort: AnyObject {
+package protocol CachePort: DateSource {
     /// The time for `withHit`. Asked for once for all requests that have arrived together: what was right then may be
     /// said to all of them, however long the answers take.
     func hitTime() -> Instant
@@ -86,6 +86,9 @@ package protocol CachePort: AnyObject {
 
     /// Keeps the hold for so much longer, as long as further renewals follow within a second or two.
     func renew(_ hold: TransactionHold, for time: Interval)
+
+    /// Whether a step or a write may name its keyspace events.
+    var takesEvents: Bool { get }
 
     /// The most keys that `commit` takes.
     var maxTransactionKeys: Int { get }
@@ -217,7 +220,7 @@ package struct CacheHit {
     package let exists: Bool
     package let version: CacheVersion
     package let state: LineState
-    /// Milliseconds; nil: never expires.
+    /// The `Expiry`, counted from now, or nil for never.
     package let remaining: UInt64?
 
     package init(
@@ -251,7 +254,7 @@ package struct CacheRead: Sendable, Equatable {
     /// Nil: the key is absent.
     package var value: [UInt8]?
     package var version: CacheVersion
-    /// Milliseconds; nil: never expires.
+    /// The `Expiry`, counted from now, or nil for never.
     package var remaining: UInt64?
     /// The state that this node holds the line in after the read.
     package var state: LineState
@@ -284,6 +287,9 @@ package struct CacheRead: Sendable, Equatable {
         )
     }
 
+    /// The milliseconds that are left, or nil if it never expires.
+    package var timeToLive: UInt64? { remaining.map(Expiry.time) }
+
     @inline(__always) package var data: LineData {
         LineData(value: value, version: version, remaining: remaining, collection: collection)
     }
@@ -300,6 +306,8 @@ package struct CacheWriteOptions: Sendable, Equatable {
     /// Done only while this is the lock's latest token.
     package var lock: CacheLockGuard?
     package var timeout: Interval?
+    /// The keyspace events of the commands that the write sums up, if the port `takesEvents`.
+    package var events: [ChangeCauses] = []
 
     package init(durability: CacheDurability? = nil, lock: CacheLockGuard? = nil, timeout: Interval? = nil) {
         self.durability = durability

@@ -37,4 +37,6 @@ enum PlantedServiceBug: String, Plantable {
     case answeredBeforeMessages
     /// A sweep removes the collection that names its keys before these, so a repetition finds nothing to finish.
     case sweepRemovesNamesFirst
+    /// A node does not tell the others of its blocked clients.
+    case waitersUnannounced
 }

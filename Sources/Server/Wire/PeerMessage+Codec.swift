@@ -11,7 +11,9 @@ extension PeerMessage: ByteCodable {
         switch self {
         case .raft(let shard, let message): writer.put(Byte(1), shard, message)
         case .digest(let shard, let index, let hash): writer.put(Byte(2), shard, index, Fixed(hash))
-        case .request(let request): writer.put(Byte(3), request)
+        case .request(let request):
+            writer.put(Byte(request.follows == nil ? 3 : 31), request)
+            if let earlier = request.follows { writer.put(earlier) }
         case .reply(let shard, let id, let reply): writer.put(Byte(4), shard, PeerRequestID(id: id), reply)
         case .ownerWaits(let shard, let term, let waits): writer.put(Byte(5), shard, term, waits)
         case .watch(let shard, let isWanted): writer.put(Byte(6), shard, isWanted)
@@ -55,6 +57,7 @@ extension PeerMessage: ByteCodable {
         case 1: self = try .raft(reader.read(), reader.read())
         case 2: self = try .digest(reader.read(), index: reader.logIndex(), hash: reader.u64())
         case 3: self = try .request(reader.read())
+        case 31: self = try .request(reader.followingRequest())
         case 4: self = try .reply(reader.read(), reader.requestID(), reader.read())
         case 5: self = try .ownerWaits(reader.read(), reader.term(), reader.elements())
         case 6: self = try .watch(reader.read(), reader.read())
@@ -91,5 +94,13 @@ extension PeerMessage: ByteCodable {
         case 30: self = try .store(reader.read())
         case let tag: throw .unknownTag(what: "peer message", value: UInt64(tag))
         }
+    }
+}
+
+extension ByteReader {
+    fileprivate mutating func followingRequest() throws(DecodingError) -> RoutedRequest {
+        var request: RoutedRequest = try read()
+        request.follows = try position("request number")
+        return request
     }
 }

@@ -8,7 +8,7 @@ from support.cache import pipeline
 from support.certificates import metric, settled
 from support.data_types import SCRIPT, contents
 from support.growth import begun
-from support.redis_server import redis_server
+from support.redis_server import control_server
 
 pytestmark = pytest.mark.needs("redis-server")
 
@@ -29,7 +29,7 @@ KINDS = {
 
 @pytest.fixture(scope="module")
 def servers():
-    with Cluster(1) as cluster, redis_server(cluster.folder) as (port, _):
+    with Cluster(1) as cluster, control_server(cluster.folder) as (port, _):
         cluster.start()
         begun(cluster)
         settled(cluster)

@@ -9,7 +9,7 @@ import pytest
 from harness import HOST, Client, Cluster, eventually, run, same
 from support.cache import ask, database, pipeline, refused, store
 from support.growth import begun
-from support.redis_server import redis_server
+from support.redis_server import control_server
 
 USED = [0, 1, 10, 15]
 # As in support/redis_answers.py, a command that begins with `>` goes over a second connection, to another node.
@@ -45,7 +45,7 @@ def cluster(shared):
 @pytest.fixture
 def pairs(cluster):
     """Each pair has a connection to one node, and one to an empty Redis."""
-    with redis_server(cluster.folder) as (port, _):
+    with control_server(cluster.folder) as (port, _):
         yield [(node.resp(), Client(port)) for node in cluster]
 
 

@@ -11,7 +11,7 @@ import pytest
 from harness import same
 from support.counter import count
 from support.redis_answers import CONVERSATIONS, check_conversation
-from support.redis_server import redis_server
+from support.redis_server import control_server
 from support.transfers import check_transfers, transacting_cluster
 
 
@@ -23,7 +23,7 @@ def cluster():
 
 @pytest.fixture(scope="module")
 def redis_port(cluster):
-    with redis_server(cluster.folder) as (port, _):
+    with control_server(cluster.folder) as (port, _):
         yield port
 
 

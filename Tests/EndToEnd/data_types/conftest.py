@@ -8,7 +8,7 @@ import pytest
 from harness import HOST, Client, Cluster, eventually, free_port, replace, spawn
 from support.certificates import settled
 from support.imports import target
-from support.redis_server import redis_server
+from support.redis_server import control_server, redis_server
 
 
 @pytest.fixture(scope="module")
@@ -30,8 +30,15 @@ def cluster(five_nodes):
 
 @pytest.fixture
 def real(tmp_path):
-    """A connection to an empty Redis."""
+    """A connection to an empty Redis of the machine's own version."""
     with redis_server(tmp_path) as (port, _):
+        yield Client(port)
+
+
+@pytest.fixture
+def control(tmp_path):
+    """A connection to an empty Redis whose answers count as right."""
+    with control_server(tmp_path) as (port, _):
         yield Client(port)
 
 

@@ -35,7 +35,7 @@ WORDS = {"count": range(5), "index": [0, 1, 7, -1, -3, 250], "name": [f"m{number
          "width": ["u1", "i5", "u8", "i16", "u31"], "amount": [1, -1, 100, -100, 70_000],
          **{kind: [f"{kind}{number}" for number in range(3)] for kind in "hszlxbp"}}
 WORDS["k"] = [key for kind in "hszlxb" for key in WORDS[kind]]
-UNORDERED = {"HKEYS", "SMEMBERS", "SUNION", "SINTER", "SDIFF", "GEOSEARCH"}
+UNORDERED = {"HKEYS", "SMEMBERS", "SUNION", "SINTER", "SDIFF"}
 
 
 def command(chance):
@@ -59,29 +59,27 @@ def answers(client, way, commands):
 
 
 @pytest.mark.parametrize("seed", range(int(os.environ.get("SYNCLINE_SEEDS", 4))))
-def test_random_commands_get_the_replies_of_redis(cluster, real, seed):
+def test_random_commands_get_the_replies_of_redis(cluster, control, seed):
     chance, clients = random.Random(seed), [node.resp() for node in cluster]
-    real.must("CONFIG", "SET", "hz", 500)
-    for client in real, *clients:
+    control.must("CONFIG", "SET", "hz", 500)
+    for client in control, *clients:
         client.must("HELLO", 2 + seed % 2)
-    for client in real, clients[0]:
+    for client in control, clients[0]:
         for suffix, count in enumerate([3, 256, 400]):
             fill_collections(client, suffix, count)
     for step in range(400):
         way = chance.choice(["alone", "multi", "script", "pipeline"])
         commands = [command(chance) for _ in range(chance.randint(1, 20 if way == "pipeline" else 5))]
-        # Redis 7.0 has no blocking commands in scripts.
-        commands = [each for each in commands if way != "script" or each[-1] != "0.001"]
-        assert answers(chance.choice(clients), way, commands) == answers(real, way, commands), (step, way, commands)
+        assert answers(chance.choice(clients), way, commands) == answers(control, way, commands), (step, way, commands)
     for client in clients:
-        assert contents(client) == contents(real)
+        assert contents(client) == contents(control)
     for place in "replica", "leader":
         assert sum(metric(node, f'cache_collection_looks_total{{place="{place}"}}') for node in cluster)
 
 
-def test_a_small_sorted_set_is_scanned_in_the_order_of_redis(node, real):
+def test_a_small_sorted_set_is_scanned_in_the_order_of_redis(node, control):
     def scan(client):
         client.must("ZADD", "ranks", *(word for number in range(100) for word in (number % 7 - 3, f"m{number}")))
         return client("ZSCAN", "ranks", 0)
 
-    same(scan(node.resp()), scan(real))
+    same(scan(node.resp()), scan(control))

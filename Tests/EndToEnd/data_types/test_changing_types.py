@@ -76,40 +76,40 @@ def replies(client, case, prefix):
     return [comparable(line, answer) for (_, line), answer in zip(case, found, strict=True)]
 
 
-def differences(case, writer, reader, real):
+def differences(case, writer, reader, control):
     """Runs the case on fresh keys, and then reads them at another node."""
     prefix, survey = f"{next(runs)}:", [((0, "multi"), line) for line in SURVEY]
     ours = replies(writer, case, prefix) + replies(reader, survey, prefix)
-    theirs = replies(real, case, prefix) + replies(real, survey, prefix)
+    theirs = replies(control, case, prefix) + replies(control, survey, prefix)
     return [f"{line}: {mine!r:.80}, and in Redis {its!r:.80}"
             for (_, line), mine, its in zip(case + survey, ours, theirs) if mine != its]
 
 
-def check(chance, nodes, real):
+def check(chance, nodes, control):
     case, clients = draw(chance), [node.resp() for node in chance.sample(nodes, 2)]
-    if found := differences(case, *clients, real):
+    if found := differences(case, *clients, control):
         with contextlib.suppress(Outage, OSError):
             for place in reversed(range(len(case))):
                 shorter = case[:place] + case[place + 1:]
-                if still := differences(shorter, *clients, real):
+                if still := differences(shorter, *clients, control):
                     case, found = shorter, still
         pytest.fail(f"{case} gives {found}")
 
 
-def test_a_short_search_finds_no_difference(cluster, real):
+def test_a_short_search_finds_no_difference(cluster, control):
     chance = random.Random(1)
     for _ in range(200):
-        check(chance, list(cluster), real)
+        check(chance, list(cluster), control)
 
 
 @pytest.mark.deep
 @pytest.mark.needs("c-compiler")
-def test_a_search_with_faults_finds_no_difference(real):
+def test_a_search_with_faults_finds_no_difference(control):
     def search(nodes):
         served = 0
         for _ in range(50):
             with contextlib.suppress(Outage, OSError):
-                check(chance, nodes, real)
+                check(chance, nodes, control)
                 served += 1
         assert served > 25
 

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from harness import Cluster, Refusal, eventually, same
+from harness import Cluster, Refusal, eventually, fields, same
 from support.backups import backup, restore
 from support.bank import transaction
 from support.cache import ask, pipeline, refused
@@ -77,21 +77,65 @@ def test_waiting_workers_learn_that_their_group_has_gone(cluster, removal):
         refused(worker.reply(), "NOGROUP")
 
 
-def test_idle_workers_write_nothing_to_the_log(node):
+def test_the_attempts_of_an_idle_worker_are_noted_only_every_50_ms(node):
     def entries():
         return sum(shard["last_index"] for shard in node.http("GET", "/v1/cluster/shards").json["shards"])
+
+    def seen():
+        return client("XINFO", "STREAM", "jobs", "FULL")[-1][0][-1][0][3]
 
     client = node.resp()
     fill(client, 1, pending=1)
     client.must("XACK", "jobs", "g", "1-0")
     client.must("PFADD", "seen", "a")
-    before = entries()
+    before, first = entries(), seen()
     for _ in range(200):
         for command in (read("worker0"), read("worker0", block=1), [*read("worker0")[:-1], 0], ["PFADD", "seen", "a"],
                         ["XAUTOCLAIM", "jobs", "g", "worker0", 1_000, 0], ["XACK", "jobs", "g", "1-0"]):
             assert not isinstance(client(*command), Refusal)
     # The shards log the time now and then.
-    assert entries() - before < 100
+    assert entries() - before < 100 + (seen() - first) / 50
+
+
+def test_a_worker_that_only_waits_is_listed_as_never_active(cluster):
+    cluster[0].resp().must("XGROUP", "CREATE", "jobs", "g", "$", "MKSTREAM")
+    workers = [node.resp() for node in cluster[:2]]
+    for number, worker in enumerate(workers):
+        worker.send(*read(f"w{number}", block=0))
+        eventually("it is listed", lambda n=number: len(cluster[2].resp()("XINFO", "CONSUMERS", "jobs", "g")) > n)
+    same([fields(row)["inactive"] for row in cluster[2].resp()("XINFO", "CONSUMERS", "jobs", "g")], [-1, -1])
+    cluster[3].resp().must("XADD", "jobs", "1-0", "job", 1)
+    same(ids(workers[0].reply()), ["1-0"])
+    same([fields(row)["inactive"] < 0 for row in cluster[2].resp()("XINFO", "CONSUMERS", "jobs", "g")], [False, True])
+    cluster[3].resp().must("XADD", "jobs", "2-0", "job", 2)
+    same(ids(workers[1].reply()), ["2-0"])
+
+
+def test_a_capped_stream_has_no_lag_once_it_is_read(node, control):
+    def lags(client):
+        client.must("XGROUP", "CREATE", "jobs", "g", 0, "MKSTREAM")
+        for count in 10, 300, 10:
+            pipeline(client, [("XADD", "jobs", "MAXLEN", 100, "1-*", "job", 1)] * count)
+            for _ in range(2):
+                group = fields(client("XINFO", "GROUPS", "jobs")[0])
+                yield group["entries-read"], group["lag"]
+                client.must(*read("w", 1_000))
+
+    same(list(lags(node.resp())), list(lags(control)))
+
+
+@pytest.mark.parametrize("count, size", [(9_000, 1), (150, 65_000)])
+def test_no_read_or_claim_is_cut_short(cluster, count, size):
+    everything = [f"{number + 1}-0" for number in range(count)]
+    pipeline(cluster[0].resp(), [("XADD", "jobs", entry, "job", "x" * size) for entry in everything])
+    for number, node in enumerate(cluster):
+        client = node.resp()
+        client.must("XGROUP", "CREATE", "jobs", "g", 0)
+        first = read("w", count - 1, block=0 if number % 2 else None)
+        same(ids(transaction(client, first)[0] if number == 2 else client(*first)), everything[:-1])
+        same(ids(client("XREADGROUP", "GROUP", "g", "w", "STREAMS", "jobs", 0)), everything[:-1])
+        same([entry[0] for entry in client("XCLAIM", "jobs", "g", "other", 0, *everything[:140])], everything[:140])
+        client.must("XGROUP", "DESTROY", "jobs", "g")
 
 
 def test_a_missing_group_keeps_the_other_streams_from_delivering(node):
@@ -144,13 +188,13 @@ def test_pending_entries_outlast_moves_kills_and_a_restore():
 
 
 @pytest.mark.parametrize("count", [10, 4_000, 10_000])
-def test_an_import_brings_groups_and_pending_entries(node, real, count):
-    fill(real, count, pending=count - 2)
-    ask(real, "XACK jobs g 2-0|XCLAIM jobs g late 0 3-0 IDLE 900000 RETRYCOUNT 7|XGROUP CREATECONSUMER jobs g idle"
+def test_an_import_brings_groups_and_pending_entries(node, control, count):
+    fill(control, count, pending=count - 2)
+    ask(control, "XACK jobs g 2-0|XCLAIM jobs g late 0 3-0 IDLE 900000 RETRYCOUNT 7|XGROUP CREATECONSUMER jobs g idle"
               "|XGROUP CREATE empty g $ MKSTREAM")
     for _ in range(2):
-        imported(node, url(real))
+        imported(node, url(control))
     client = node.resp()
-    same([state(client, key) for key in ("jobs", "empty")], [state(real, key) for key in ("jobs", "empty")])
+    same([state(client, key) for key in ("jobs", "empty")], [state(control, key) for key in ("jobs", "empty")])
     same(client("XAUTOCLAIM", "jobs", "g", "w", 800_000, 0, "COUNT", 1, "JUSTID")[1], ["3-0"])
     same(ids(client(*read("w", 9))), [f"{count - 1}-0", f"{count}-0"])

@@ -11,9 +11,9 @@ from support.imports import imported, port_of, url
 
 
 @pytest.fixture
-def both(node, real):
+def both(node, control):
     """Sends a command to both servers, requires one answer and returns it."""
-    clients = [redis.Redis(HOST, port, protocol=2) for port in (node.port, port_of(real))]
+    clients = [redis.Redis(HOST, port, protocol=2) for port in (node.port, port_of(control))]
 
     def answer(client, words):
         client.response_callbacks.clear()
@@ -66,11 +66,11 @@ def test_what_is_no_counter_is_refused_and_stays(both):
     assert both("GET", "sparse") == sparse
 
 
-def test_imported_counters_go_on_counting(both, node, real):
-    real.must("PFADD", "sparse", *range(100))
-    real.must("PFADD", "dense", *range(50_000))
-    real.must("PFCOUNT", "dense")
-    imported(node, url(real))
+def test_imported_counters_go_on_counting(both, node, control):
+    control.must("PFADD", "sparse", *range(100))
+    control.must("PFADD", "dense", *range(50_000))
+    control.must("PFCOUNT", "dense")
+    imported(node, url(control))
     for key in "sparse", "dense":
         both("PFCOUNT", key)
         both("PFADD", key, *range(-500, 0))
@@ -107,10 +107,14 @@ def test_searches_find_the_places_that_redis_finds(both, center):
         return [(center[0] + chance.uniform(-spread, spread) + 180) % 360 - 180,
                 min(center[1] + chance.uniform(-spread, spread), 85)]
 
+    def digits(coordinates):
+        """Redis prints the shortest form of a number. Syncline and Valkey print 17 decimals."""
+        return coordinates and [f"{float(number):.12f}" for number in coordinates]
+
     both("GEOADD", "g", *[word for number in range(1_500) for word in (*place(), number)])
     for _ in range(40):
         members = chance.sample(range(1_550), 2)
-        both("GEOPOS", "g", *members)
+        both("GEOPOS", "g", *members, by=lambda found: [digits(place) for place in found])
         both("GEOHASH", "g", *members)
         both("GEODIST", "g", *members, chance.choice(["m", "KM", "ft", "mi"]))
         size = chance.choice([0.05, 1, 20, 200])
@@ -118,9 +122,11 @@ def test_searches_find_the_places_that_redis_finds(both, center):
                 *chance.choice([["BYRADIUS", size], ["BYBOX", size, size * 2]]), chance.choice(["km", "mi"]),
                 chance.choice(["ASC", "DESC"])]
         # Equal distances come in any order.
-        both("GEOSEARCH", "g", *area, "WITHDIST", "WITHHASH", "WITHCOORD", by=sorted)
+        both("GEOSEARCH", "g", *area, "WITHDIST", "WITHHASH", "WITHCOORD",
+             by=lambda rows: rows if isinstance(rows, str) else sorted([*row[:-1], digits(row[-1])] for row in rows))
         both("GEOSEARCH", "g", *area, "COUNT", 5, "WITHDIST", by=lambda found: [row[-1] for row in found])
-        both("GEOSEARCH", "g", *area, "COUNT", 5, "ANY", by=len)
+        both("GEOSEARCH", "g", *area, "COUNT", 5, "ANY", by=sorted)
+        both("GEOSEARCH", "g", *area[:-1])
         both("GEOSEARCHSTORE", "found", "g", *area)
         both("ZRANGE", "found", 0, -1, "WITHSCORES", by=lambda found: list(map(float, found)))
         both("GEORADIUS", "g", *place(), size, "km", "STOREDIST", "found")

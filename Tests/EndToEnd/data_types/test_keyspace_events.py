@@ -1,14 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """Subscribers at any node hear of changed keys, of sharded channels, and of what scripts announce."""
 
+import contextlib
+import itertools
+import secrets
+
 import pytest
 
-from harness import Client, Cluster, same
+from harness import Client, Cluster, eventually, same
 from support.bank import transaction
-from support.cache import ask, refused
+from support.cache import ask, pipeline, refused
 from support.certificates import settled
-from support.growth import begun
-from support.imports import port_of
+from support.data_types import SCRIPT
+from support.growth import begun, leaders
+from support.imports import imported, port_of, url
 from support.principals import node_with_tokens
 
 CHANGES = """
@@ -19,7 +24,22 @@ SET s 1|SET s 2 EX 100|INCR s|INCRBYFLOAT s 0.5|APPEND s x|SETRANGE s 0 y|SETBIT
 |LREM l 1 e|LTRIM l 1 0|XADD x 1 a b|XADD x 2 a b|XGROUP CREATE x g 0|XGROUP CREATECONSUMER x g c
 |XREADGROUP GROUP g c COUNT 1 STREAMS x >|XREADGROUP GROUP g d STREAMS x >|XCLAIM x g e 0 1|XACK x g 1
 |XGROUP SETID x g 0|XGROUP DELCONSUMER x g c|XGROUP DESTROY x g|XDEL x 2
-|XTRIM x MAXLEN 0|XSETID x 9|SELECT 3|SET s 1 PX 1"""
+|XTRIM x MAXLEN 0|XSETID x 9|XADD x 10 a b|XADD x MAXLEN 1 11 a b|RPUSH l a b|RPUSH l c|LTRIM l 0 -1|LSET l 0 a
+|HSET h a 1|HSET h a 1|HINCRBY h a 0|RENAME h i|COPY i j|COPY l j REPLACE|RENAMENX j k|MOVE k 2|LMOVE l m LEFT RIGHT
+|RPOPLPUSH m m|SADD t a|SMOVE t u a|SINTERSTORE v u u|SUNIONSTORE v u t|SDIFFSTORE v u t|SDIFFSTORE v u u|ZADD z 1 a
+|ZUNIONSTORE y 1 z|ZINTERSTORE y 1 z|ZDIFFSTORE y 1 z|ZRANGESTORE y z 0 0|GEOADD g 1 1 a|GEORADIUS g 1 1 5 km STORE y
+|GEOSEARCHSTORE y g FROMMEMBER a BYRADIUS 5 km|PFADD p a|PFMERGE q p|MSET a 1 b 2|BITOP OR c a b|GETSET a 2|DECR a
+|GETEX a EX 100|GETEX a PERSIST|EXPIREAT a 4000000000|DEL a b c"""
+COMMANDS = [line.split() for line in CHANGES.split("|")]
+# A transaction that searches for places does not run at the leader.
+TOGETHER = [words for words in COMMANDS if words[0] not in ("GEORADIUS", "GEOSEARCHSTORE")]
+LAST_EVENT = ["__keyevent@3__:expired", "s"]
+WAYS = {
+    "alone": lambda client: [client.must(*words) for words in COMMANDS],
+    "pipeline": lambda client: pipeline(client, COMMANDS),
+    "multi": lambda client: transaction(client, *TOGETHER),
+    "script": lambda client: client.must("EVAL", SCRIPT, 0, *map(" ".join, TOGETHER)),
+}
 
 
 def listener(node, *command, **login):
@@ -28,17 +48,85 @@ def listener(node, *command, **login):
     return client
 
 
-def test_each_change_has_the_events_of_redis(cluster, real):
-    def events(client, heard):
-        same(client("CONFIG", "SET", "notify-keyspace-events", "KEA"), "OK")
-        heard.must("PSUBSCRIBE", "__key*@*__:*")
-        for line in CHANGES.split("|"):
-            client.must(*line.split())
-        found = list(iter(lambda: heard.reply()[2:], ["__keyevent@3__:expired", "s"]))
-        # Different keys may be in different shards.
-        return sorted(found, key=lambda event: event[1] if "keyevent" in event[0] else event[0].split(":")[1])
+def events(client, heard, way):
+    """Yields the events of the commands. In one shard, the last is `LAST_EVENT`."""
+    same(client("CONFIG", "SET", "notify-keyspace-events", "KEAn"), "OK")
+    heard.must("PSUBSCRIBE", "__key*@*__:*")
+    WAYS[way](client)
+    ask(client, "SELECT 3|SET s 1 PX 1")
+    while True:
+        yield heard.reply()[2:]
 
-    same(events(cluster[0].resp(), cluster[2].resp()), events(real, Client(port_of(real))))
+
+@contextlib.contextmanager
+def running(count, *flags):
+    """The choice of events lasts, so a test that makes one has its own cluster."""
+    with Cluster(count, flags=["--shards", 2, *flags]) as cluster:
+        cluster.start()
+        settled(cluster)
+        begun(cluster)
+        yield cluster
+
+
+@pytest.mark.parametrize("shards", [1, 2])
+def test_each_command_has_the_events_of_redis(control, shards):
+    def key(event):
+        prefix, name = event[0].split(":")
+        return prefix.split("@")[1], event[1] if "keyevent" in prefix else name
+
+    with running(3, "--key-shards", shards) as cluster:
+        for number, way in enumerate(WAYS):
+            for client in cluster[0].resp(), control:
+                client.must("FLUSHALL")
+            theirs = events(Client(port_of(control)), Client(port_of(control)), way)
+            expected = [*itertools.takewhile(lambda event: event != LAST_EVENT, theirs), LAST_EVENT]
+            ours = list(itertools.islice(events(cluster[number % 3].resp(), cluster[2].resp(), way), len(expected)))
+            # Only the events of one shard have an order.
+            assert ours == expected if shards == 1 else sorted(ours, key=key) == sorted(expected, key=key), way
+
+
+def test_the_choice_of_events_holds_at_every_node_and_after_a_restart():
+    with running(3) as cluster:
+        wide = listener(cluster[1], "PSUBSCRIBE", "*")
+        cluster[0].resp().must("CONFIG", "SET", "notify-keyspace-events", "xE")
+        ask(cluster[2].resp(), "SET kept 1 EX 3600|SET gone 1 PX 1")
+        same(wide.reply()[2:], ["__keyevent@0__:expired", "gone"])
+        for node in cluster:
+            node.kill()
+        cluster.start()
+        settled(cluster)
+        same([node.resp()("CONFIG", "GET", "notify-keyspace-events")[1] for node in cluster], ["xE"] * 3)
+
+
+def test_a_token_that_may_not_choose_gets_ok_for_events_that_are_on():
+    with node_with_tokens() as node:
+        begun(node.cluster)
+        client = node.resp(token=node.create_token("app", "write cache:app:*"))
+        same(client("CONFIG", "SET", "notify-keyspace-events", "Egx"), "OK")
+        refused(client("CONFIG", "SET", "notify-keyspace-events", "En"), "NOPERM")
+        same(client("CONFIG", "GET", "notify-keyspace-events")[1], "KEA")
+
+
+def test_an_import_brings_a_choice_that_is_not_empty(control):
+    with running(1) as cluster:
+        for chosen, result in ("", "KEA"), ("Ex", "xE"):
+            control.must("CONFIG", "SET", "notify-keyspace-events", chosen)
+            imported(cluster[0], url(control))
+            same(cluster[0].resp()("CONFIG", "GET", "notify-keyspace-events")[1], result)
+
+
+def test_a_subscriber_hears_each_event_through_planned_changes_of_leader():
+    with running(3) as cluster:
+        heard, client = listener(cluster[1], "SUBSCRIBE", "__keyevent@0__:set"), cluster[0].resp()
+        for turn, drained in enumerate(cluster):
+            keys = [f"{turn}:{number}" for number in range(2_000)]
+            for key in keys:
+                client.send("SET", key, 1)
+            drained.http("POST", f"/v1/cluster/nodes/{drained.name}/drain")
+            eventually("it leads nothing", lambda node=drained: node.name not in leaders(node))
+            same({client.reply() for _ in keys}, {"OK"})
+            same(sorted(heard.reply()[2] for _ in keys), sorted(keys))
+            drained.http("POST", f"/v1/cluster/nodes/{drained.name}/resume")
 
 
 def test_no_node_has_the_old_value_after_the_event(cluster):
@@ -51,17 +139,19 @@ def test_no_node_has_the_old_value_after_the_event(cluster):
         writer.reply()
 
 
-def test_a_commit_gives_each_kind_of_event_once_and_ends_with_the_truth(node):
-    heard, client = listener(node, "SUBSCRIBE", "__keyspace@0__:k"), node.resp()
-    transaction(client, ["HSET", "k", "a", 1], ["HSET", "k", "b", 1], ["EXPIRE", "k", 100])
-    transaction(client, ["DEL", "k"], ["RPUSH", "k", 1])
-    client.must("RENAME", "k", "other")
-    same([heard.reply()[2] for _ in range(4)], ["hset", "expire", "rpush", "del"])
+def test_encrypted_keys_have_the_events_of_their_commands():
+    with Cluster(1, flags=["--shards", 1, "--cache-sealed", "s:"]) as cluster:
+        cluster.env["SYNCLINE_CACHE_KEYS_FILE"] = cluster.write("keys", secrets.token_hex(32))
+        cluster.start()
+        begun(cluster)
+        heard = listener(cluster[0], "SUBSCRIBE", "__keyspace@0__:s:k")
+        ask(cluster[0].resp(), "INCR s:k|APPEND s:k 0|EXPIRE s:k 100|PERSIST s:k|DEL s:k")
+        same([heard.reply()[2] for _ in range(5)], ["incrby", "append", "expire", "persist", "del"])
 
 
-def test_events_that_never_come_are_refused_and_a_wide_pattern_gets_none(node):
+def test_events_that_never_come_are_refused_and_a_wide_pattern_gets_none_by_default(node):
     client, wide = node.resp(), listener(node, "PSUBSCRIBE", "*")
-    for line in "SUBSCRIBE __keyevent@0__:keymiss", "PSUBSCRIBE __keyevent@*__:rename_*":
+    for line in "SUBSCRIBE __keyevent@0__:keymiss", "PSUBSCRIBE __keyevent@*__:sort*":
         refused(client(*line.split()), "UNSUPPORTED")
     refused(client("CONFIG", "SET", "notify-keyspace-events", "Em"), "ERR")
     same(client("CONFIG", "GET", "notify-keyspace-events"), ["notify-keyspace-events", "KEA"])
@@ -89,6 +179,7 @@ def test_a_subscriber_that_may_have_missed_events_is_closed():
         begun(cluster)
         heard = listener(cluster[0], "PSUBSCRIBE", "__keyspace@0__:*")
         cluster[1].kill()
+        cluster[2].kill()
         with pytest.raises((ConnectionError, EOFError)):
             heard.reply()
 
@@ -101,13 +192,13 @@ def test_a_subscriber_outlasts_flushes_and_hears_of_each_write_between_them(clus
     same(sorted(int(heard.reply()[2]) for _ in range(20)), list(range(20)))
 
 
-def test_sharded_channels_have_names_and_counts_of_their_own(cluster, real):
+def test_sharded_channels_have_names_and_counts_of_their_own(cluster, control):
     def talk(client, heard):
         found = [heard(*line.split()) for line in ("HELLO 3", "SUBSCRIBE news", "PSUBSCRIBE n*", "SSUBSCRIBE news")][1:]
         found += ask(client, "PUBSUB SHARDCHANNELS|PUBSUB SHARDNUMSUB news other|SPUBLISH news 1|SPUBLISH other 2")
         return [*found, heard.reply(), heard("SUNSUBSCRIBE"), heard("SUNSUBSCRIBE"), client("SPUBLISH", "news", 3)]
 
-    same(talk(cluster[0].resp(), cluster[3].resp()), talk(real, Client(port_of(real))))
+    same(talk(cluster[0].resp(), cluster[3].resp()), talk(control, Client(port_of(control))))
 
 
 def test_a_script_counts_the_receivers_at_all_nodes(cluster):

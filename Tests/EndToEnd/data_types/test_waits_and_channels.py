@@ -51,6 +51,28 @@ def test_waiters_are_served_in_their_order_and_one_that_has_gone_takes_nothing(c
         same(client.reply(), ["turns", str(number)])
 
 
+def test_waiters_at_different_nodes_are_served_in_their_order(cluster):
+    clients = []
+    for node in [*cluster, *cluster[::-1]]:
+        clients.append(waiter(node, "BLPOP turns 0"))
+        # The answer comes when every node has had the earlier notes of this one.
+        node.resp().must("PUBSUB", "NUMPAT")
+    for number, client in enumerate(clients):
+        cluster[number % 5].resp().must("RPUSH", "turns", number)
+        same(client.reply(), ["turns", str(number)])
+
+
+def test_a_client_that_gives_a_token_back_does_not_pass_a_waiter(cluster):
+    for number, node in enumerate(cluster):
+        first, holder = waiter(cluster[number - 1], "BLPOP token 0"), node.resp()
+        cluster[number - 1].resp().must("PUBSUB", "NUMPAT")
+        holder.must("RPUSH", "token", "one")
+        holder.send("BLPOP", "token", 0)
+        same(first.reply(), ["token", "one"])
+        first.must("RPUSH", "token", "two")
+        same(holder.reply(), ["token", "two"])
+
+
 def test_each_member_goes_to_one_of_many_waiters(cluster):
     clients = [waiter(node, "BRPOP other jobs 0") for node in cluster for _ in range(6)]
     pipeline(cluster[0].resp(), [("LPUSH", "jobs", number) for number in range(30)])

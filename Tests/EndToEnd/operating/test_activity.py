@@ -11,7 +11,7 @@ from support.bank import transaction
 from support.cache import ask, pipeline, refused
 from support.certificates import client_env, lines, logged, settled
 from support.growth import begun
-from support.redis_server import redis_server
+from support.redis_server import control_server
 
 
 @pytest.fixture(scope="module")
@@ -232,7 +232,7 @@ def test_hits_and_misses_are_those_of_redis(cluster, tmp_path):
         mixed = [("SET", "a", 1), ("GET", "s"), ("GET", "none"), ("INCR", "b"), ("GET", "b")] * 30
         return found | {"pipeline": cost(lambda: pipeline(client, mixed))}
 
-    with redis_server(tmp_path) as (port, _):
+    with control_server(tmp_path) as (port, _):
         same(counts(cluster[0].resp()), counts(Client(port)))
 
 

@@ -15,7 +15,7 @@ from support.crowd import by_multi, by_script, check_count, crowd, together
 from support.growth import begun
 from support.peer_tap import tap_peers
 from support.redis_answers import CONVERSATIONS, check_conversation
-from support.redis_server import redis_server
+from support.redis_server import control_server
 
 OLD, NEW = secrets.token_hex(32), secrets.token_hex(32)
 HIDDEN, SHOWN = "hidden-marker", "shown-marker"
@@ -62,7 +62,7 @@ def test_one_node_runs_the_scripts_of_all_and_shows_no_value(tapped):
 
 @pytest.mark.needs("redis-server")
 def test_conversations_get_the_answers_of_redis(cluster, tmp_path):
-    with redis_server(tmp_path) as (port, _):
+    with control_server(tmp_path) as (port, _):
         for number in range(len(CONVERSATIONS)):
             check_conversation(cluster, port, number, "s:")
 

@@ -11,7 +11,7 @@ from support.bank import Bank, transaction
 from support.crowd import by_multi, by_script, check_count, crowd, together
 from support.growth import begun
 from support.redis_answers import CONVERSATIONS, check_conversation
-from support.redis_server import redis_server
+from support.redis_server import control_server, redis_server
 
 pytestmark = pytest.mark.needs("redis-server")
 
@@ -49,7 +49,7 @@ def cluster(backing):
 
 @pytest.fixture(scope="module")
 def model_port(tmp_path_factory):
-    with redis_server(tmp_path_factory.mktemp("model")) as (port, _):
+    with control_server(tmp_path_factory.mktemp("model")) as (port, _):
         yield port
 
 

@@ -11,7 +11,7 @@ import redis
 from harness import HOST, Cluster
 
 from .lua_samples import PRELUDE, Samples
-from .redis_server import redis_server
+from .redis_server import control_server
 
 BATCH = 50
 
@@ -19,7 +19,7 @@ BATCH = 50
 @contextlib.contextmanager
 def both_servers() -> Iterator[tuple[redis.Redis, redis.Redis]]:
     """Yields a client of a node and one of Redis."""
-    with Cluster(1) as cluster, redis_server(cluster.folder) as (port, _):
+    with Cluster(1) as cluster, control_server(cluster.folder) as (port, _):
         cluster.start()
         yield cluster[0].redis(decode_responses=False), redis.Redis(HOST, port, protocol=2)
 

@@ -2,9 +2,13 @@
 import contextlib
 import subprocess
 
+import pytest
 import redis
 
-from harness import HOST, eventually, free_port, spawn
+from harness import HOST, ROOT, eventually, free_port, lacks, spawn
+
+# The server whose answers count as right. The machine's own Redis may have mistakes that were mended since.
+CONTROL = str(ROOT / ".build-tools/redis-8/bin/redis-server")
 
 
 @contextlib.contextmanager
@@ -20,3 +24,10 @@ def redis_server(folder, password=None, settings="", program="redis-server"):
             yield port, client
         finally:
             process.kill()
+
+
+def control_server(folder, settings=""):
+    """Runs a current Redis, as `redis_server` does."""
+    if reason := lacks(CONTROL):
+        pytest.skip(reason)
+    return redis_server(folder, settings=settings, program=CONTROL)

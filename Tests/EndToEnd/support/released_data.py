@@ -17,7 +17,6 @@ from harness import Cluster, eventually, exclusive, fields, run
 
 from .backups import backup
 from .cache import ask, database, pipeline, store
-from .certificates import metric
 from .data_types import contents as typed_contents
 from .data_types import fill_collections
 from .growth import begun
@@ -190,6 +189,15 @@ def grouped(stage):
     return f"x:members:{stage}:groups"
 
 
+def with_one_time(report):
+    """Leaves out a consumer's `active-time` if that is its `seen-time`, since 0.14.0 showed only the latter."""
+    if not isinstance(report, list):
+        return report
+    if report[2:6:2] == ["seen-time", "active-time"] and report[3] == report[5]:
+        return report[:4] + report[6:]
+    return [with_one_time(part) for part in report]
+
+
 def fill_large(node, stage):
     """Logs pieces, and each mark of a step: for freed bytes, for a first write that removes, and for held keys."""
     client, rival = node.resp(), node.resp()
@@ -199,10 +207,9 @@ def fill_large(node, stage):
     client.must("EVAL", "redis.call('SREM', KEYS[2], 0) return redis.call('SADD', KEYS[1], 0)", 2, source, target)
     slow = """redis.call('GET', KEYS[2]) for _ = 1, 5e6 do end
     redis.call('SET', KEYS[2], 0) return redis.call('SADD', KEYS[1], 'held')"""
-    conflicts = metric(node, "script_conflicts_total")
     client.send("EVAL", slow, 2, source, gate)
-    eventually("the script has lost once, and so holds its keys",
-               lambda: rival.must("INCR", gate) and metric(node, "script_conflicts_total") > conflicts)
+    eventually("the script has beaten its rival, which it can only by holding its keys",
+               lambda: rival.must("INCR", gate) and rival.must("SISMEMBER", source, "held"))
     assert client.reply() == 1
 
 
@@ -324,7 +331,7 @@ def state(cluster, kept):
         "transactions": two("MGET", *[f"together:{stage}:{i}" for stage in STAGES for i in range(TOGETHER)]),
         "sealed": [one("GET", f"sealed:{stage}") for stage in STAGES],
         "collections": collections(),
-        "groups": [two("XINFO", "STREAM", grouped(stage), "FULL") for stage in STAGES],
+        "groups": [with_one_time(two("XINFO", "STREAM", grouped(stage), "FULL")) for stage in STAGES],
         "access": [rights(*token) for token in sorted(kept.get("access", {}).items())],
         "databases": {str(number): found for number in range(1, 16) if (found := contents(number))},
         "access to database 1": [token[0] for token in sorted(kept.get("access", {}).items())

@@ -81,7 +81,7 @@ final class CacheModelPort: CachePort {
 
     private func current(_ key: CacheKey) -> Entry? {
         guard let entry = entries[key] else { return nil }
-        return entry.expiresAt != 0 && entry.expiresAt <= clock() ? nil : entry
+        return Expiry.hasCome(entry.expiresAt, at: clock()) ? nil : entry
     }
 
     private func deliver(_ text: String, _ finish: @escaping () -> Void) {
@@ -95,6 +95,11 @@ final class CacheModelPort: CachePort {
     func completeAll() { while !held.isEmpty { complete() } }
 
     // MARK: Hits
+
+    var takesEvents = false
+    var wantsEvents: Bool { false }
+
+    var today: UInt64 { clock() }
 
     func hitTime() -> Instant { .zero }
 
@@ -183,7 +188,7 @@ final class CacheModelPort: CachePort {
 
     private func data(_ key: CacheKey) -> LineData {
         guard let found = current(key) else { return LineData(value: nil, version: removals[key] ?? .zero) }
-        let remaining = found.expiresAt == 0 ? nil : found.expiresAt - clock()
+        let remaining = found.expiresAt == 0 ? nil : Expiry.left(until: found.expiresAt, at: clock())
         return LineData(value: found.value, version: found.version, remaining: remaining, collection: found.collection)
     }
 
@@ -412,7 +417,9 @@ extension CacheModelPort: LeaderKeys {
 
     func value(of key: CacheKey) -> LineData? { data(key) }
 
-    func count(in database: CacheDatabase) -> Int? { keys(in: database)?.count }
+    func count(in database: CacheDatabase) -> KeyFigures? {
+        keys(in: database).map { KeyFigures(count: UInt64($0.count)) }
+    }
 
     func keys(in database: CacheDatabase) -> [CacheKey]? {
         entries.keys.filter { $0.database == database && current($0) != nil }.sorted()

@@ -26,7 +26,7 @@ final class CacheWorld {
         authenticator: Authenticator = Authenticator(),
         scripts: ScriptStore = ScriptStore(),
         channels: ChannelHub = ChannelHub(),
-        administration: FakeAdministration = FakeAdministration()
+        administration: FakeAdministration = FakeAdministration(cluster: FakeCluster(isUpgraded: true))
     ) {
         cache = CacheModelPort { Self.now }
         port = FakePort(eventLoop: loop)

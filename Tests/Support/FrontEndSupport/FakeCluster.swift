@@ -23,6 +23,7 @@ final class FakeCluster: Sendable {
         nodes: Int = 1,
         placement: [[Int]] = [[0]],
         isBegun: Bool = true,
+        isUpgraded: Bool = false,
         silent: [Int] = [],
         leads: [ShardLead] = [],
         outage: Response? = nil
@@ -32,7 +33,9 @@ final class FakeCluster: Sendable {
             placement: placement.map { $0.map(Self.id) },
             replicas: placement[0].count
         )
-        state = Mutex(ClusterState(map: isBegun ? first.begun() : nil))
+        var begun = first.begun()
+        if isUpgraded { begun.level = ClusterMap.newestLevel }
+        state = Mutex(ClusterState(map: isBegun ? begun : nil))
         (self.silent, self.outage) = (silent, outage)
         self.leads = Dictionary(uniqueKeysWithValues: leads.map { ($0.shard, $0) })
     }

@@ -2,6 +2,7 @@
 import Foundation
 import Glibc
 import Synchronization
+import Testing
 
 /// A real `redis-server` runs on a port and in a folder of its own for as long as this object lives.
 package final class RedisProcess: Sendable {
@@ -11,20 +12,22 @@ package final class RedisProcess: Sendable {
 
     package let port: Int
     package let folder: TemporaryDirectory
+    private let program: String
     private let options: [String]
     private let child = Mutex<ChildProcess?>(nil)
 
-    private init(options: [String]) throws {
+    private init(program: String, options: [String]) throws {
+        self.program = program
         port = try FreePorts.take(1)[0]
         folder = try TemporaryDirectory()
         self.options = options
     }
 
     /// The options are those of the command line of `redis-server`.
-    package static func start(options: [String] = []) throws -> RedisProcess {
+    package static func start(program: String = "redis-server", options: [String] = []) throws -> RedisProcess {
         try needTools()
         for _ in 0..<20 {
-            let server = try RedisProcess(options: options)
+            let server = try RedisProcess(program: program, options: options)
             do { try server.launch(options: []) } catch is PortTaken { continue }
             return server
         }
@@ -38,6 +41,17 @@ package final class RedisProcess: Sendable {
         return try await onThread { try start(options: options) }
     }
 
+    /// Starts a current Redis, whose answers count as right. The machine's own may have old mistakes.
+    package static func control(isValkey: Bool = false) throws -> RedisProcess {
+        let root = (0..<4).reduce(URL(fileURLWithPath: #filePath)) { url, _ in url.deletingLastPathComponent() }
+        let program =
+            root.path + "/.build-tools/" + (isValkey ? "valkey-9/bin/valkey-server" : "redis-8/bin/redis-server")
+        guard FileManager.default.isExecutableFile(atPath: program) else {
+            try Test.cancel("The test needs Redis 8 or Valkey 9, which `make test` installs.")
+        }
+        return try start(program: program)
+    }
+
     private static func needTools() throws { try Tools.need("redis-server", "setpriv") }
 
     package var url: String { "redis://127.0.0.1:\(port)" }
@@ -47,7 +61,7 @@ package final class RedisProcess: Sendable {
     /// Starts the process, also after `kill`, and waits until it logs `ready`. `extra` holds for this start only.
     package func launch(options extra: [String] = [], ready: String = readyText) throws {
         let fixed = [
-            "redis-server", "--bind", "127.0.0.1", "--port", "\(port)", "--dir", folder.path, "--daemonize", "no",
+            program, "--bind", "127.0.0.1", "--port", "\(port)", "--dir", folder.path, "--daemonize", "no",
             "--save", "", "--repl-diskless-sync-delay", "0",
         ]
         let process = try Self.spawn(fixed + options + extra, log: folder.path + "/log")

@@ -41,23 +41,11 @@ proc start_server {options code} {
     uplevel 1 [list valkey_start_server $options $code]
 }
 
-# These tests choose their events by a setting, and subscribe to `*`. Here the pattern alone chooses them.
-proc with_pattern_of_events {code} {
-    regexp {notify-keyspace-events (\S+)} $code -> flags
-    set pattern [switch -glob $flags {
-        KE* { format __key* }
-        K* { format __keyspace@* }
-        Ex { format __keyevent@*:expired }
-        default { format __keyevent@* }
-    }]
-    string map [list {psubscribe $rd1 *} "psubscribe \$rd1 $pattern" {pmessage * } "pmessage $pattern "] $code
-}
-
-# The settings of Redis' encodings, sizes, files and events never reach the server.
+# The settings of Redis' encodings, tables, sizes and files never reach the server.
 rename r valkey_r
 proc r {args} {
     lassign $args command action name
-    set settings {^((hash|set|zset|list|stream-node|proto)-(max|compress)-|save$|notify-keyspace-events$)}
+    set settings {^((hash|set|zset|list|stream-node|proto)-(max|compress)-|save$|tracking-table-max-keys$)}
     if {$command eq "config" && [regexp $settings $name]} {
         return [expr {$action eq "get" ? [list $name 128] : "OK"}]
     }
@@ -90,7 +78,6 @@ proc test {name args} {
     }
     # It counts on the FLUSHDB at the end of the test before it, which is left out.
     if {$name eq "MOVE basic usage"} { r flushdb }
-    if {[string match "Keyspace notifications: *" $name]} { lset args 0 [with_pattern_of_events [lindex $args 0]] }
     uplevel 1 [list valkey_test $name {*}$args]
 }
 

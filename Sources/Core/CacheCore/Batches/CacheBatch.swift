@@ -57,7 +57,7 @@ package struct UsedKey: Sendable {
     let isUse: Bool
 
     package init(_ key: CacheKey, _ draft: borrowing KeyDraft, isUse: Bool) {
-        change = KeyChange(key: key, effect: draft.effect, causes: draft.causes)
+        change = KeyChange(key: key, effect: draft.effect)
         source = draft.source
         self.isUse = isUse
     }
@@ -69,8 +69,11 @@ package struct UsedKey: Sendable {
 package struct BatchOutcome: Sendable {
     var keys: [UsedKey]
     package var answer: [UInt8]
+    /// They are nil if nobody wanted them.
+    let events: [ChangedKey]?
 
-    package init(keys: [UsedKey], answer: [UInt8]) {
+    package init(keys: [UsedKey], answer: [UInt8], events: [ChangedKey]? = nil) {
+        self.events = events
         self.keys = keys
         self.answer = answer
     }

@@ -171,6 +171,7 @@ extension CacheHome {
             WriteSet(id: batch.id, floor: batch.floor, version: version, writes: writes, response: .ran(answer)),
             bytes: bytes,
             keys: keys.count,
+            changes: outcome.events.map { changes($0, of: keys, context) },
             answering: .ran(number: batch.id.number, answer),
             to: member.sender,
             unlogged: .ran(answer)
@@ -188,6 +189,25 @@ extension CacheHome {
         }
         uncommitted.endWait(of: request)
         return true
+    }
+
+    /// Returns a batch's events together with those that follow from what its keys had.
+    @inline(never) private mutating func changes(_ events: [ChangedKey], of keys: [UsedKey], _ context: HomeContext)
+        -> [ChangedKey]
+    {
+        var changes: [ChangedKey] = []
+        var absent = LookupTable<CacheKey, Bool>()
+        for used in keys where used.change.effect.isChange {
+            let old = newest(used.key, context)
+            let hasLapsed = old.isExpired(context.stamp)
+            if hasLapsed { changes.append(ChangedKey(used.key, causes: ChangeCauses(.expired))) }
+            if hasLapsed || old.value == nil { absent[used.key] = true }
+        }
+        for var event in events {
+            if absent.removeValue(forKey: event.key) != nil { event.causes = event.causes.creating }
+            changes.append(event)
+        }
+        return changes
     }
 
     /// Returns the bytes that the change adds to the store, which may be fewer than none.
@@ -238,7 +258,6 @@ extension BatchOutcome {
             if keys[place].change.effect.expiresAt != 0 { keys[place].change.effect.delayExpiry(by: stamp) }
             guard lapsed.contains(keys[place].key) else { continue }
             if case .none = keys[place].change.effect { keys[place].change.effect = .remove }
-            keys[place].change.causes?.formUnion(ChangeCauses(.expired))
         }
     }
 }

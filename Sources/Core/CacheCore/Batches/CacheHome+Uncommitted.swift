@@ -25,11 +25,15 @@ extension CacheHome {
         _ set: consuming WriteSet,
         bytes: Int,
         keys: Int,
+        changes: [ChangedKey]?,
         answering answer: CacheNotice,
         to sender: CacheMember,
         unlogged verdict: @autoclosure () -> WriteVerdict
     ) -> UInt64 {
-        let request = uncommitted.add(.init(id: set.id, sender: sender, answer: answer, writes: set.writes), keys: keys)
+        let request = uncommitted.add(
+            .init(id: set.id, sender: sender, answer: answer, writes: set.writes, events: changes),
+            keys: keys
+        )
         if set.writes.isEmpty, !verdicts.isFull {
             verdicts.note(set.id, verdict())
         } else {
@@ -86,9 +90,15 @@ extension CacheHome {
         let (admission, demand) = room.judge(write.payload, key, before, context)
         guard admission == .taken else { return false }
         room.admit(demand.growth)
-        var run = OperationRun(before, nextVersion(context), context.stamp, wantsCauses: true)
+        var run = OperationRun(
+            before,
+            nextVersion(context),
+            context.stamp,
+            origin: context.dateOrigin,
+            wantsCauses: feeds.isWanted
+        )
         let (earlier, last) = run.carryOut(write.payload)
-        let change = KeyChange(key: key, effect: run.effect, causes: run.causes)
+        let change = KeyChange(key: key, effect: run.effect)
         let writes = change.effect.isChange ? [WriteSet.Write(change, after: before)] : []
         let (answer, version) = (last.answer, last.version)
         let grant = LineGrant(gid: 0, state: .invalid)
@@ -102,6 +112,7 @@ extension CacheHome {
             ),
             bytes: earlier.reduce((writes.first?.bytes ?? 0) + answer.valueBytes) { $0 + $1.answer.valueBytes },
             keys: 1,
+            changes: feeds.isWanted ? run.causes.map { ChangedKey(key, causes: $0) } : nil,
             answering: .written(key, number: write.id.number, grant, answer, version, earlier: earlier, data: nil),
             to: sender,
             unlogged: .unchanged(answer, version, earlier: earlier)
@@ -190,7 +201,10 @@ extension CacheHome {
         var freed: [CacheKey] = []
         let hasLines = !directory.isEmpty
         while let request = uncommitted.takeReleased(freed: { if hasLines { freed.append($0) } }) {
-            if feeds.isWanted { feeds.tell(request.writes.compactMap(ChangedKey.init), into: &effects) }
+            if feeds.isWanted {
+                feeds.tell(request.changes, into: &effects)
+                confirmFeeds(&effects)
+            }
             effects.send.append((request.sender, request.answer))
             effects.send += request.reads
             for key in freed {
@@ -199,12 +213,5 @@ extension CacheHome {
             }
             freed.clear()
         }
-    }
-}
-
-extension ChangedKey {
-    init?(_ write: WriteSet.Write) {
-        guard write.change.effect.isChange else { return nil }
-        self.init(write.change.key, causes: write.change.causes ?? [])
     }
 }

@@ -27,6 +27,8 @@ struct UncommittedKeys: Sendable {
         var sender: CacheMember
         let answer: CacheNotice
         let writes: [WriteSet.Write]
+        /// They are nil if nobody wanted them when it ran.
+        private let events: [ChangedKey]?
         /// Whether the log has taken its write set.
         fileprivate var isLogged = false
         /// The answers to the reads that have seen its keys.
@@ -36,11 +38,16 @@ struct UncommittedKeys: Sendable {
         fileprivate var awaited = 1
         fileprivate var dependents: [UInt64] = []
 
-        init(id: RequestID, sender: CacheMember, answer: CacheNotice, writes: [WriteSet.Write]) {
+        init(id: RequestID, sender: CacheMember, answer: CacheNotice, writes: [WriteSet.Write], events: [ChangedKey]?) {
+            self.events = events
             self.id = id
             self.sender = sender
             self.answer = answer
             self.writes = writes
+        }
+
+        var changes: [ChangedKey] {
+            events ?? writes.filter(\.change.effect.isChange).map { ChangedKey($0.change.key) }
         }
     }
 
@@ -55,7 +62,7 @@ struct UncommittedKeys: Sendable {
     private var requests = OrderedMap<UInt64, Request>()
     private var numbers = LookupTable<RequestID, UInt64>()
     private var invalidations = OrderedMap<UInt64, PendingInvalidation>()
-    private var lastNumber: UInt64 = 0
+    private(set) var lastNumber: UInt64 = 0
     private var released: ArraySlice<UInt64> = []
     /// The latest request that has listed keys, until it is released.
     private var listing: UInt64?
@@ -64,8 +71,11 @@ struct UncommittedKeys: Sendable {
     var keyCount: Int { uses.count }
     var hasListing: Bool { listing != nil }
     var hasReleased: Bool { !released.isEmpty }
-    /// The writes that the log has taken, of which the subscribers have not been told.
     var loggedWrites: [WriteSet.Write] { requests.flatMap { $0.value.isLogged ? $0.value.writes : [] } }
+    /// The changes that the log has taken, of which the subscribers have not been told.
+    var loggedChanges: [ChangedKey] { requests.flatMap { $0.value.isLogged ? $0.value.changes : [] } }
+    var hasLogged: Bool { requests.contains { $0.value.isLogged } }
+    var oldestNumber: UInt64 { requests.first?.key ?? lastNumber + 1 }
 
     func contains(_ key: CacheKey) -> Bool { uses.find(key) != nil }
 

@@ -114,7 +114,7 @@ struct StoreEvictor: Sendable {
                 guard others.allSatisfy({ $0.policy(of: record) != .noEviction }) else { return }
                 switch store.policies.policy(of: record) {
                 case .noEviction: return
-                case .volatileTTL: byExpiry.append(Candidate(record: record, worth: record.expiresAt))
+                case .volatileTTL: byExpiry.append(Candidate(record: record, worth: Expiry.time(of: record.expiresAt)))
                 case .allKeysLRU, .volatileLRU: byUse.append(aged(record, at: index))
                 }
                 bytes += record.cost

@@ -28,6 +28,7 @@ extension CacheHome {
             accept(work, key, context, &effects)
         case .sets(let sets):
             for set in sets where !pipeline(set, from, context) { receive(from, set.request, context, into: &effects) }
+        case .subscribe(let subscription): renew(subscription, from: from, &effects)
         case _ where !takesRequests: stall(from, request, &effects)
         case .read(let key, let number, let stored):
             accept(HomeWork(from: from, kind: .read(number: number, stored: stored)), key, context, &effects)
@@ -37,7 +38,6 @@ extension CacheHome {
         case .put(let key, let gid, let reason, let data):
             accept(HomeWork(from: from, kind: .put(gid: gid, reason, data)), key, context, &effects)
         case .batch(let batch): accept(batch, from: from, &effects)
-        case .subscribe(let subscription): feeds.renew(subscription, from: from, into: &effects)
         case .hints(let hints):
             for (key, gid) in hints { hint(key, gid, from) }
         case .ack(let key, let gid, let data, let isKept):
@@ -341,12 +341,12 @@ extension CacheHome {
 }
 
 extension CacheCurrent {
-    func isExpired(_ stamp: UInt64) -> Bool { value != nil && expiresAt != 0 && expiresAt <= stamp }
+    func isExpired(_ stamp: UInt64) -> Bool { value != nil && Expiry.hasCome(expiresAt, at: stamp) }
 
     /// Milliseconds; nil: never, or nothing to expire.
     func remaining(_ stamp: UInt64) -> UInt64? {
         guard value != nil, expiresAt != 0 else { return nil }
-        return expiresAt > stamp ? expiresAt - stamp : 0
+        return Expiry.left(until: expiresAt, at: stamp)
     }
 }
 

@@ -40,6 +40,7 @@ extension CacheHome {
         // One that need not know what stands there changes it.
         let needsCurrent = write.payload.needsCurrent
         if needsCurrent, write.data == nil, write.payload.token == 0, !verdicts.isFull,
+            !feeds.covers(key) || !write.payload.operations.contains(where: \.isAnnouncedWhenIdle),
             let answers = write.answersWithoutChange(current, context.stamp)
         {
             // An answer from here, as to a read.
@@ -257,8 +258,9 @@ extension CacheHome {
 }
 
 extension CacheWrite {
-    /// Nil when an operation changes something.
+    /// Nil when an operation may change something.
     func answersWithoutChange(_ current: CacheCurrent, _ stamp: UInt64) -> [CacheAnswer]? {
+        guard !operation.namesDate, earlier.isEmpty || !earlier.contains(where: \.namesDate) else { return nil }
         var answers: [CacheAnswer] = []
         for operation in earlier {
             let change = operation.probe(current, now: stamp)

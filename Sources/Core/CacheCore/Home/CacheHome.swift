@@ -67,12 +67,14 @@ package struct CacheHome: Sendable {
     // MARK: Epochs
 
     /// Leadership is ready: all that earlier leaders committed is applied.
-    package mutating func lead(term: UInt64) {
+    /// - Parameter lastChange: As in `LogPosition`, or nil under older rules.
+    package mutating func lead(term: UInt64, lastChange: UInt64? = nil) {
         isLeading = true
         epoch = CacheEpoch(term: term, round: 0)
         proposals = ProposalQueue()
         groupCommit = GroupCommit()
         feeds = ChangeFeeds()
+        feeds.start = lastChange
         rest()
     }
 
@@ -233,7 +235,7 @@ package struct CacheHome: Sendable {
     mutating func openIfReady(_ context: HomeContext, _ effects: inout HomeEffects) {
         guard phase == .synchronising, members.areSynchronised, !hasUnapplied else { return }
         phase = .active
-        feeds.tell(exchange(&feeds.withheld, with: []), into: &effects)
+        openFeeds(&effects)
         resumeStalled(context, &effects)
     }
 

@@ -17,8 +17,8 @@ struct ExpirySchedule: Sendable {
 
     /// A key has got an expiry, or has lost it if `expiresAt` is zero.
     mutating func note(_ key: CacheKey, _ expiresAt: UInt64, _ context: HomeContext) {
-        guard expiresAt != 0, expiresAt <= horizon else { return timers.remove(key) }
-        let left = expiresAt > context.stamp ? expiresAt - context.stamp : 0
+        guard Expiry.hasCome(expiresAt, at: horizon) else { return timers.remove(key) }
+        let left = Expiry.time(of: Expiry.left(until: expiresAt, at: context.stamp))
         timers.insert(key, at: context.now + .milliseconds(left))
     }
 
@@ -49,7 +49,7 @@ struct ExpirySchedule: Sendable {
         guard let cursor = unsearched, context.store.expiringCount > 0 else { return unsearched = nil }
         var seen = 0
         unsearched = context.store.visit(from: cursor) { record in
-            if record.expiresAt != 0, record.expiresAt <= horizon { note(record.key, record.expiresAt, context) }
+            if Expiry.hasCome(record.expiresAt, at: horizon) { note(record.key, record.expiresAt, context) }
             seen += 1
             return seen < configuration.maxSlice
         }

@@ -8,6 +8,8 @@ package struct HomeContext {
     package let now: Instant
     /// Cluster time of the shard, in milliseconds.
     package let stamp: UInt64
+    /// The date at which that stood at zero.
+    let dateOrigin: UInt64
     /// What a node's store may hold in bytes, by this node's setting.
     package let maxBytes: Int
     let room: StoreRoom
@@ -31,6 +33,7 @@ package struct HomeContext {
         transactions: TransactionLedger = TransactionLedger(),
         now: Instant,
         stamp: UInt64,
+        dateOrigin: UInt64 = 0,
         maxBytes: Int = .max,
         room: StoreRoom = StoreRoom(),
         awaitsDisk: Bool = false,
@@ -46,6 +49,7 @@ package struct HomeContext {
         self.transactions = transactions
         self.now = now
         self.stamp = stamp
+        self.dateOrigin = dateOrigin
         self.maxBytes = maxBytes
         self.room = room
         self.awaitsDisk = awaitsDisk

@@ -12,8 +12,9 @@ extension CacheOperation {
     /// A value whose time has come counts as absent, and whatever operation meets it removes it, also one that would
     /// otherwise change nothing.
     /// - Parameter now: milliseconds, in the clock of `current.expiresAt`.
-    package func evaluate(_ current: CacheCurrent, now: UInt64) -> CacheChange {
-        guard current.value != nil, current.expiresAt != 0, current.expiresAt <= now else {
+    /// - Parameter origin: The date at which that clock stood at zero. Only an operation that `namesDate` needs it.
+    package func evaluate(_ current: CacheCurrent, now: UInt64, origin: UInt64 = 0) -> CacheChange {
+        guard current.isExpired(now) else {
             if let collection = current.collection, let refusal = mismatch(with: collection) {
                 return CacheChange(refusal)
             }
@@ -22,13 +23,14 @@ extension CacheOperation {
                     value: current.value,
                     version: current.version,
                     expiresAt: current.expiresAt,
-                    collection: current.collection
+                    collection: current.collection,
+                    origin: origin
                 ),
                 now
             )
         }
         // Its version was that of a value which is gone, so no condition on a version holds of it.
-        var outcome = change(Standing(value: nil, version: nil, expiresAt: 0), now)
+        var outcome = change(Standing(value: nil, version: nil, expiresAt: 0, origin: origin), now)
         if case .none = outcome.effect { outcome.effect = .remove }
         return outcome
     }
@@ -78,6 +80,7 @@ private struct Standing {
     let version: CacheVersion?
     let expiresAt: UInt64
     var collection: CacheCollection?
+    var origin: UInt64 = 0
 
     func meets(_ condition: CacheCondition) -> Bool {
         switch condition {
@@ -154,9 +157,9 @@ private struct Standing {
         case .always: true
         case .hasNone: expiresAt == 0
         case .hasOne: expiresAt != 0
-        case .greater, .hasOneAndGreater: expiresAt != 0 && moment > expiresAt
-        case .less: expiresAt == 0 || moment < expiresAt
-        case .hasOneAndLess: expiresAt != 0 && moment < expiresAt
+        case .greater, .hasOneAndGreater: expiresAt != 0 && Expiry.isEarlier(expiresAt, than: moment)
+        case .less: expiresAt == 0 || Expiry.isEarlier(moment, than: expiresAt)
+        case .hasOneAndLess: expiresAt != 0 && Expiry.isEarlier(moment, than: expiresAt)
         }
     }
 
@@ -169,6 +172,7 @@ private struct Standing {
             guard milliseconds > 0 else { return nil }
             let (moment, overflow) = now.addingReportingOverflow(UInt64(milliseconds))
             return overflow ? .max : moment
+        case .at(let date): return Expiry.word(for: date, now: now, origin: origin)
         }
     }
 
@@ -254,7 +258,7 @@ extension ExpiryChange {
     var setsMoment: Bool {
         switch self {
         case .keep, .never: false
-        case .after: true
+        case .after, .at: true
         }
     }
 }

@@ -7,7 +7,9 @@ extension CacheOperation {
     /// it: a plain SET.
     package var needsCurrent: Bool {
         switch self {
-        case .set(_, .never, .always, wantsOld: false), .set(_, .after, .always, wantsOld: false): false
+        case .set(_, .never, .always, wantsOld: false), .set(_, .after, .always, wantsOld: false),
+            .set(_, .at, .always, wantsOld: false):
+            false
         default: true
         }
     }
@@ -93,7 +95,9 @@ extension CacheOperation {
         let bytes = storedBytes
         guard bytes > 0 else { return nil }
         switch self {
-        case .set(_, .after(...0), _, _), .set(_, _, _, wantsOld: true), .collection, .setCollection: return nil
+        case .set(_, .after(...0), _, _), .set(_, .at, _, _), .set(_, _, _, wantsOld: true), .collection,
+            .setCollection:
+            return nil
         case .set(_, _, let condition, _): return bytes + condition.comparedBytes
         // Each copies the whole value, however little it adds.
         case .append, .setRange, .bitField, .raise: return max(bytes, argumentBytes, 4 << 10)

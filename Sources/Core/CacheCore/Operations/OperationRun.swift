@@ -4,13 +4,15 @@ import SynclineCollectionCore
 /// Operations on one key, one after the other, in one entry of the log.
 struct OperationRun {
     private(set) var current: CacheCurrent
-    private(set) var causes: ChangeCauses = []
+    /// The events of each operation that has any, or that has changed the key.
+    private(set) var causes: [ChangeCauses] = []
     private var last = CacheEffect.none
     /// The sum of the changes of a collection, as one element or none.
     private var edited: [CollectionChange] = []
     /// Of the next operation that changes something.
     private var next: CacheVersion
     private let now: UInt64
+    private let origin: UInt64
     private let wantsCauses: Bool
 
     /// The bytes of popped members after which the further operations of a write are left to the next.
@@ -18,11 +20,12 @@ struct OperationRun {
 
     /// - Parameters:
     ///   - version: of the first change; each further one is the next minor.
-    ///   - now: as in `evaluate`.
-    init(_ current: CacheCurrent, _ version: CacheVersion, _ now: UInt64, wantsCauses: Bool) {
+    ///   - now: as in `evaluate`, and so is `origin`.
+    init(_ current: CacheCurrent, _ version: CacheVersion, _ now: UInt64, origin: UInt64, wantsCauses: Bool) {
         self.current = current
         next = version
         self.now = now
+        self.origin = origin
         self.wantsCauses = wantsCauses
     }
 
@@ -37,6 +40,8 @@ struct OperationRun {
     mutating func swapCollection(with other: inout CacheCollection?) { swap(&current.collection, &other) }
 
     mutating func carryOut(_ payload: WritePayload) -> (earlier: [CacheOutcome], last: CacheOutcome) {
+        let before = wantsCauses && !payload.events.isEmpty ? current : nil
+        defer { if let before, last.isChange { causes = payload.events.meeting(before, at: now) } }
         var room = Self.sharedAnswerBytes
         func outcome(of operation: CacheOperation) -> CacheOutcome {
             guard room >= 0 else { return CacheOutcome(.refused(.answerTooLong), current.version) }
@@ -52,21 +57,30 @@ struct OperationRun {
     }
 
     mutating func carryOut(_ operation: CacheOperation) -> CacheOutcome {
-        let change = operation.evaluate(current, now: now)
-        let hadLapsed = wantsCauses && current.isExpired(now)
+        let change = operation.evaluate(current, now: now, origin: origin)
+        // It has no collection, which is changed in place only while nobody else refers to it.
+        let before =
+            wantsCauses ? CacheCurrent(value: current.value, version: .zero, expiresAt: current.expiresAt) : nil
+        var applied: CollectionChange?
         switch change.effect {
-        case .none: return CacheOutcome(change.answer, current.version)
+        case .none:
+            let hasKey = before?.value != nil && before?.isExpired(now) == false
+            if let idle = ChangeCauses(ofIdle: operation, answer: change.answer, hasKey: hasKey) { causes.append(idle) }
+            return CacheOutcome(change.answer, current.version)
         case .store(let value, let expiresAt):
             current = CacheCurrent(value: value, version: next, expiresAt: expiresAt)
         case .remove: current = CacheCurrent(value: nil, version: next)
         case .edit(var edit):
             edit.inverses = current.apply(edit)
             current.version = next
-            if wantsCauses { causes.note(inverses: edit.inverses) }
+            if wantsCauses { applied = edit }
             if edited.isEmpty { edited = [edit] } else { edited[0].append(edit) }
         }
         last = current.value == nil ? .remove : change.effect
-        if wantsCauses { causes.note(operation, leavesKey: current.value != nil, hadLapsed: hadLapsed) }
+        if wantsCauses {
+            let own = ChangeCauses(of: operation, leavesKey: current.value != nil, edit: applied)
+            causes.append(own.meeting(before, at: now))
+        }
         next.minor += 1
         return CacheOutcome(change.answer, current.version)
     }

@@ -13,14 +13,16 @@ struct StepEvaluation {
     private var producedBytes = 0
     private let version: CacheVersion
     private let now: UInt64
+    private let origin: UInt64
     private let wantsCauses: Bool
 
     /// - Parameters:
     ///   - version: every key that changes gets it.
-    ///   - now: as in `CacheOperation.evaluate`.
-    init(_ version: CacheVersion, now: UInt64, wantsCauses: Bool) {
+    ///   - now: as in `CacheOperation.evaluate`, and so is `origin`.
+    init(_ version: CacheVersion, now: UInt64, origin: UInt64, wantsCauses: Bool) {
         self.version = version
         self.now = now
+        self.origin = origin
         self.wantsCauses = wantsCauses
     }
 
@@ -37,7 +39,7 @@ struct StepEvaluation {
         var current = current
         if step.defersExpiry, current.isExpired(now) { current.expiresAt = now &+ 1 }
         guard step.condition.isMet(by: current, now: now) else { return .conflict(step.key) }
-        var run = OperationRun(current, version, now, wantsCauses: wantsCauses)
+        var run = OperationRun(current, version, now, origin: origin, wantsCauses: wantsCauses && step.events == nil)
         var answers: [CacheAnswer] = []
         answers.reserveCapacity(step.operations.count)
         for operation in step.operations {
@@ -54,7 +56,9 @@ struct StepEvaluation {
         let effect = run.effect
         growth += run.current.cost(as: step.key) - current.cost(as: step.key)
         outcomes.append(StepOutcome(answers, effect == .none ? current.version : version))
-        changes.append(KeyChange(key: step.key, effect: effect, causes: run.causes))
+        var causes = wantsCauses ? step.events?.meeting(current, at: now) ?? run.causes : []
+        if step.continuesCommand, !causes.isEmpty { causes[0].formIntersection(ChangeCauses(.del)) }
+        changes.append(KeyChange(key: step.key, effect: effect, causes: causes))
         return nil
     }
 }
@@ -63,7 +67,7 @@ package struct KeyChange: Sendable, Equatable {
     var key: CacheKey
     var effect: CacheEffect
     /// Only keyspace events need them, so a snapshot leaves them out.
-    var causes: ChangeCauses?
+    var causes: [ChangeCauses]?
 
     package static func == (one: KeyChange, other: KeyChange) -> Bool {
         one.key == other.key && one.effect == other.effect
@@ -84,7 +88,7 @@ extension CacheAnswer {
         case .numbers(let numbers): 8 * numbers.count
         case .collection(let answer, _): answer.bytes
         case .refused(.answerTooLong): EntrySize.largest.bytes + 1
-        case .done, .notDone, .count, .refused, .stub: 0
+        case .done, .notDone, .count, .refused, .stub, .fenceUnknown: 0
         }
     }
 }

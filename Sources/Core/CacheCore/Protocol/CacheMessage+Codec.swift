@@ -73,7 +73,9 @@ extension HomeRequest: ByteCodable {
         switch self {
         case .read(let key, let number, nil): writer.put(Byte(1), key, number)
         case .read(let key, let number, let stored?): writer.put(Byte(12), key, number, stored)
-        case .write(let key, let write): writer.put(Byte(2), key, write)
+        case .write(let key, let write):
+            writer.put(Byte(write.payload.isExtended ? 22 : 2), key, write)
+            if write.payload.isExtended { write.payload.encodeExtension(into: &writer) }
         case .hints(let hints):
             writer.put(Byte(3), UInt64(hints.count))
             for (key, gid) in hints { writer.put(key, gid) }
@@ -84,7 +86,7 @@ extension HomeRequest: ByteCodable {
         case .synchronised(let view, let policies, nil): writer.put(Byte(8), view, Fixed(policies))
         case .uses(let tags): writer.put(Byte(9), tags)
         case .batch(let batch): writer.put(Byte(21), batch)
-        case .subscribe(let subscription): writer.put(Byte(subscription.wantsCauses ? 20 : 10), subscription)
+        case .subscribe(let subscription): writer.put(Byte(20), subscription)
         case .synchronised(let view, let policies, let terms?): writer.put(Byte(11), view, Fixed(policies), terms)
         }
     }
@@ -105,12 +107,13 @@ extension HomeRequest: ByteCodable {
         case 7: self = try .sets(reader.list(limit: CacheCommand.maxBatch, "sets"))
         case 8: self = try .synchronised(view: reader.read(), policies: reader.u64())
         case 9: self = try .uses(reader.list(limit: RecentHits.capacity, "uses"))
-        case 10: self = try .subscribe(reader.read())
         case 21: self = try .batch(reader.read())
-        case 20:
-            var subscription: PrefixSubscription = try reader.read()
-            subscription.wantsCauses = true
-            self = .subscribe(subscription)
+        case 20: self = try .subscribe(reader.read())
+        case 22:
+            let key: CacheKey = try reader.read()
+            var write: CacheWrite = try reader.read()
+            write.payload = try write.payload.extended(from: &reader)
+            self = .write(key, write)
         case 11:
             self = try .synchronised(view: reader.read(), policies: reader.u64(), terms: StoreTerms(decoding: &reader))
         case 12: self = try .read(reader.read(), number: reader.read(), stored: CacheVersion(decoding: &reader))
@@ -133,6 +136,8 @@ extension CacheNotice: ByteCodable {
         case .refused(let key, let number, let isWrite, let refusal): writer.put(Byte(7), key, number, isWrite, refusal)
         case .setsDone(let numbers, let version): writer.put(Byte(8), numbers, version)
         case .ran(let number, let answer): writer.put(Byte(21), number, answer.map(Blob.init))
+        case .changes(let report) where report.since != nil || report.through != nil:
+            writer.put(Byte(22), report, report.causes, report.since, report.through)
         case .changes(let report) where report.causes.isEmpty: writer.put(Byte(9), report)
         case .changes(let report): writer.put(Byte(20), report, report.causes)
         case .stored(let key, let number, let grant, let data): writer.put(Byte(10), key, number, grant, data)
@@ -146,9 +151,10 @@ extension CacheNotice: ByteCodable {
         case 8: self = try .setsDone(reader.list(limit: CacheCommand.maxBatch, "sets"), reader.read())
         case 9: self = try .changes(reader.read())
         case 21: self = try .ran(number: reader.read(), reader.bool() ? reader.batchAnswer() : nil)
-        case 20:
+        case 20, 22:
             var report: ChangeReport = try reader.read()
             report.causes = try reader.list(limit: report.keys.count, "causes")
+            if tag == 22 { (report.since, report.through) = try (reader.read(), reader.read()) }
             self = .changes(report)
         default: try self.init(tag, &reader)
         }

@@ -6,7 +6,7 @@ package struct LineData: Sendable, Equatable {
     /// Nil: the key is absent.
     package var value: [UInt8]?
     package var version: CacheVersion
-    /// Milliseconds until it expires, from the moment of sending; nil: never.
+    /// The `Expiry`, counted from the moment of sending, or nil for never.
     package var remaining: UInt64?
     package var collection: CacheCollection?
 

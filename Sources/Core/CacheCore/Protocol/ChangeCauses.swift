@@ -12,14 +12,23 @@ package enum ChangeCause: UInt8, Sendable, CaseIterable {
     case lpush, rpush, linsert, lset, lpop, rpop, lrem, ltrim
     case xadd, xdel, xtrim, xsetid, xgroupCreate, xgroupSetid, xgroupCreateconsumer, xgroupDelconsumer, xgroupDestroy
     case expire, persist, del
+    case new, renameFrom, renameTo, moveFrom, moveTo, copyTo
+    case sinterstore, sunionstore, sdiffstore, zinterstore, zunionstore, zdiffstore, zrangestore
+    case georadiusstore, geosearchstore
+    /// It stands for the events of a transaction that had too many.
+    case lost
 
     package var name: String {
-        let name = "\(self)".lowercased()
-        return name.hasPrefix("xgroup") ? "xgroup-" + name.dropFirst(6) : name
+        let name = "\(self)"
+        let separator = name.hasPrefix("xgroup") ? "-" : "_"
+        return name.map { $0.isUppercase ? separator + $0.lowercased() : String($0) }.joined()
     }
+
+    /// The order in which Redis gives the events of one command.
+    fileprivate static let inOrder: [ChangeCause] = [.expired, .new] + allCases.filter { $0 != .expired && $0 != .new }
 }
 
-/// The kinds of change that one commit has made to a key.
+/// The events that one command has given for a key.
 package struct ChangeCauses: OptionSet, Sendable {
     package let rawValue: UInt64
 
@@ -36,36 +45,67 @@ package struct ChangeCauses: OptionSet, Sendable {
         }
     }
 
-    static func ofSet(expires: Bool) -> ChangeCauses { Self(.set).union(Self(expires ? .expire : nil)) }
-
-    package var all: [ChangeCause] { ChangeCause.allCases.filter { contains(Self($0)) } }
-
-    /// A read or a claim by a new consumer ends with its creation.
-    mutating func note(inverses: [CollectionEdit]) {
-        if inverses.last?.removesConsumer == true { formUnion(Self(.xgroupCreateconsumer)) }
+    /// The events of an operation that has changed its key, except for those that `meeting` adds.
+    /// - Parameter edit: The change of a collection, with its inverses.
+    package init(of operation: CacheOperation, leavesKey: Bool, edit: CollectionChange? = nil) {
+        self = leavesKey || operation.isOfCollection ? operation.causes : []
+        if !leavesKey { insert(Self(.del)) }
+        // A read or a claim by a new consumer ends with its creation.
+        if edit?.inverses.last?.removesConsumer == true { insert(Self(.xgroupCreateconsumer)) }
+        if contains(Self(.xadd)), edit?.edits.contains(where: \.removesRanks) == true { insert(Self(.xtrim)) }
     }
 
-    /// Adds what an operation has done. The last word on whether the key exists must be the true one.
-    /// - Parameter hadLapsed: Whether the operation has met a value whose time had come.
-    @inline(__always) mutating func note(_ operation: CacheOperation, leavesKey: Bool, hadLapsed: Bool) {
-        if hadLapsed { formUnion(Self(.expired)) }
-        if leavesKey {
-            self = subtracting(Self(.del)).union(operation.causes)
-        } else if !hadLapsed {
-            self = union(operation.isOfCollection ? operation.causes : []).union(Self(.del))
+    /// Returns nil unless Redis gives an event for the operation although it has changed nothing.
+    package init?(ofIdle operation: CacheOperation, answer: CacheAnswer, hasKey: Bool) {
+        guard hasKey, operation.isAnnouncedWhenIdle else { return nil }
+        switch answer {
+        case .refused, .collection(.refused, _): return nil
+        default: self = operation.causes
         }
+    }
+
+    static func ofSet(expires: Bool) -> ChangeCauses { Self(.set).union(Self(expires ? .expire : nil)) }
+
+    package var all: [ChangeCause] { ChangeCause.inOrder.filter { contains(Self($0)) } }
+
+    /// Returns the events as they are if the key did not exist.
+    package var creating: ChangeCauses { isEmpty || contains(Self(.del)) ? self : union(Self(.new)) }
+
+    /// Returns the events together with those that follow from what the key had.
+    func meeting(_ old: CacheCurrent?, at now: UInt64) -> ChangeCauses {
+        guard let old, old.value != nil else { return creating }
+        guard old.isExpired(now) else { return self }
+        return contains(Self(.del)) ? Self(.expired) : creating.union(Self(.expired))
+    }
+}
+
+extension [ChangeCauses] {
+    /// Only a key's first event meets what the key had.
+    func meeting(_ old: CacheCurrent?, at now: UInt64) -> [ChangeCauses] {
+        first.map { [$0.meeting(old, at: now)] + dropFirst() } ?? []
     }
 }
 
 /// A key that has changed. Some changes, such as an acknowledgement in a stream, have no event.
 package struct ChangedKey: Sendable, Equatable {
     package let key: CacheKey
-    package let causes: ChangeCauses
+    package var causes: ChangeCauses
 
     package init(_ key: CacheKey, causes: ChangeCauses = []) {
         self.key = key
         self.causes = causes
     }
+}
+
+extension [ChangedKey] {
+    /// Adds one change for each command, and one without an event if there is none.
+    mutating func append(_ key: CacheKey, causes: [ChangeCauses]) {
+        for one in causes.isEmpty ? [[]] : causes { append(ChangedKey(key, causes: one)) }
+    }
+}
+
+extension ByteReader {
+    mutating func events() throws(DecodingError) -> [ChangeCauses] { try list(limit: EventLog.limit, "events") }
 }
 
 extension ChangeCauses: ByteCodable {
@@ -75,6 +115,18 @@ extension ChangeCauses: ByteCodable {
 }
 
 extension CacheOperation {
+    /// Whether Redis gives its event for any key that exists, as for an `LTRIM` that removes nothing.
+    var isAnnouncedWhenIdle: Bool {
+        guard case .collection(let operation) = self else {
+            if case .append = self { return true } else { return false }
+        }
+        switch operation.action {
+        case .trim, .replace, .add, .addDecimal: return true
+        case .put(_, let replaces): return replaces && operation.type == .hash
+        default: return false
+        }
+    }
+
     @inline(__always) fileprivate var causes: ChangeCauses {
         switch self {
         case .set(_, let expiry, _, _): .ofSet(expires: expiry.setsMoment)

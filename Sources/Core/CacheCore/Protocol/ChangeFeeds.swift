@@ -9,8 +9,6 @@ package struct PrefixSubscription: Sendable, Equatable {
     /// A number that rises with each change of the prefixes.
     var number: UInt64 = 0
     var prefixes: [[UInt8]] = []
-    /// Whether the reports are to have the causes, which only keyspace events need.
-    var wantsCauses = false
 
     func covers(_ key: CacheKey) -> Bool {
         key.bytes.withUnsafeBytes { stored in prefixes.contains { CacheKey.name(of: stored).starts(with: $0) } }
@@ -41,6 +39,21 @@ package struct ChangeReport: Sendable, Equatable {
     package var keys: [CacheKey]
     /// Those of each key, or none.
     var causes: [ChangeCauses] = []
+    /// In a term's first report, the log index behind which every change is reported. It needs rule set 11.
+    var since: UInt64?
+    /// The log index up to which every change has been reported. It needs rule set 11.
+    var through: UInt64?
+}
+
+/// How far a shard's log is applied, and its last entry that may have changed a key.
+package struct LogPosition: Sendable {
+    let applied: UInt64
+    package let lastChange: UInt64
+
+    package init(applied: UInt64, lastChange: UInt64) {
+        self.applied = applied
+        self.lastChange = lastChange
+    }
 }
 
 /// A home's subscribers in one term.
@@ -48,12 +61,23 @@ struct ChangeFeeds: Sendable {
     struct Feed {
         let member: CacheMember
         var subscription: PrefixSubscription
+        /// What its first report says.
+        fileprivate var since: UInt64?
+        /// The number of the subscription from which on no event can be missed.
+        fileprivate var confirmed: UInt64 = 0
+        fileprivate var isUnanswered = true
         var sequence: UInt64 = 0
 
-        fileprivate mutating func send(_ changes: [ChangedKey], _ effects: inout HomeEffects) {
+        fileprivate mutating func send(_ changes: [ChangedKey], through: UInt64? = nil, _ effects: inout HomeEffects) {
             sequence += 1
-            var report = ChangeReport(subscription: subscription.number, sequence: sequence, keys: changes.map(\.key))
-            if subscription.wantsCauses { report.causes = changes.map(\.causes) }
+            let report = ChangeReport(
+                subscription: confirmed,
+                sequence: sequence,
+                keys: changes.map(\.key),
+                causes: changes.map(\.causes),
+                since: since.take(),
+                through: through
+            )
             effects.send.append((member, .changes(report)))
         }
     }
@@ -61,6 +85,13 @@ struct ChangeFeeds: Sendable {
     private(set) var feeds: [Feed] = []
     /// The changes that wait until an epoch opens, in which nobody has an old value.
     var withheld: [ChangedKey] = []
+    /// The last change before this term, until its first epoch opens. All later ones are withheld for the subscribers
+    /// of the previous home, who have yet to come.
+    var start: UInt64?
+    /// The last request that has run while nobody wanted its events.
+    var lastUnrecorded: UInt64 = 0
+    /// The position when the last renewal came, or nil under older rules.
+    var position: LogPosition?
 
     var isWanted: Bool { feeds.contains { !$0.subscription.prefixes.isEmpty } }
 
@@ -68,11 +99,20 @@ struct ChangeFeeds: Sendable {
 
     mutating func forget(where isGone: (CacheMember) -> Bool) { feeds.removeAll { isGone($0.member) } }
 
-    mutating func renew(_ subscription: PrefixSubscription, from member: CacheMember, into effects: inout HomeEffects) {
+    /// The member's answer comes with `confirm`.
+    mutating func renew(_ subscription: PrefixSubscription, from member: CacheMember, since: UInt64? = nil) {
         let place = feeds.firstIndex { $0.member == member } ?? feeds.count
-        if place == feeds.count { feeds.append(Feed(member: member, subscription: subscription)) }
+        if place == feeds.count { feeds.append(Feed(member: member, subscription: subscription, since: since)) }
         if subscription.number > feeds[place].subscription.number { feeds[place].subscription = subscription }
-        feeds[place].send([], &effects)
+        feeds[place].isUnanswered = true
+    }
+
+    mutating func confirm(toAll: Bool = false, through: UInt64? = nil, into effects: inout HomeEffects) {
+        for place in feeds.indices where toAll || feeds[place].isUnanswered {
+            feeds[place].isUnanswered = false
+            feeds[place].confirmed = feeds[place].subscription.number
+            feeds[place].send([], through: through, &effects)
+        }
     }
 
     mutating func tell(_ changes: [ChangedKey], into effects: inout HomeEffects) {
@@ -85,8 +125,58 @@ struct ChangeFeeds: Sendable {
     }
 }
 
+/// Mistakes in keyspace events, which only test builds have and the simulator must find.
+enum PlantedFeedBug: String, Plantable {
+    /// A transaction gives each kind of event only once for a key.
+    case repeatedEventDropped
+    /// A subscriber goes on with a new leader although the old one has not told it everything.
+    case feedResumesBehindGap
+    /// A leader hands over without a last word to its subscribers.
+    case successorUnheld
+}
+
 extension CacheHome {
-    package var wantsChanges: Bool { feeds.isWanted }
+    package var wantsChanges: Bool { feeds.isWanted || feeds.start != nil }
+
+    /// It is mutating only so that the home is not copied.
+    package mutating func hasFeeds() -> Bool { feeds.isWanted }
+
+    /// Must precede each renewal of a subscription.
+    package mutating func note(_ position: LogPosition) { feeds.position = position }
+
+    mutating func renew(_ subscription: PrefixSubscription, from member: CacheMember, _ effects: inout HomeEffects) {
+        if !feeds.isWanted { feeds.lastUnrecorded = uncommitted.lastNumber }
+        feeds.renew(subscription, from: member, since: hasUnrecorded ? nil : feeds.start ?? feeds.position?.lastChange)
+        confirmFeeds(through: hasToldAll ? feeds.position?.applied : nil, &effects)
+    }
+
+    /// A subscriber may read a key as soon as it is confirmed, so every change that it could still miss must be over.
+    mutating func confirmFeeds(through: UInt64? = nil, _ effects: inout HomeEffects) {
+        if phase == .active, !hasUnrecorded || !feeds.isWanted { feeds.confirm(through: through, into: &effects) }
+    }
+
+    mutating func openFeeds(_ effects: inout HomeEffects) {
+        feeds.start = nil
+        confirmFeeds(&effects)
+        feeds.tell(exchange(&feeds.withheld, with: []), into: &effects)
+    }
+
+    /// Tells the subscribers that they have had everything, so that they can go on with the next leader. Returns false
+    /// while that is worth waiting for.
+    /// - Parameter applied: The end of the log, or nil if that is not applied yet.
+    package mutating func endFeeds(at applied: UInt64?, into effects: inout HomeEffects) -> Bool {
+        guard feeds.isWanted, !PlantedFeedBug.successorUnheld.isPlanted else { return true }
+        guard let applied, hasToldAll else { return false }
+        feeds.confirm(toAll: true, through: applied, into: &effects)
+        return true
+    }
+
+    private var hasUnrecorded: Bool { uncommitted.oldestNumber <= feeds.lastUnrecorded }
+
+    private var hasToldAll: Bool {
+        phase == .active && !uncommitted.hasLogged
+            && !open.contains { directory.find($0.value).flatMap { directory[$0].lineOperation?.untoldChanges } != nil }
+    }
 
     /// Must precede `applied`. A client that heard of a change too early could fetch the old value again, and keep it.
     package mutating func noteChanges(_ changes: [ChangedKey], into effects: inout HomeEffects) {
@@ -98,8 +188,9 @@ extension CacheHome {
             if let place, directory[place].lineOperation?.targets.isEmpty == false,
                 !leavesOut(.changeToldEarly)
             {
-                let earlier = directory[place].lineOperation?.untoldChanges ?? []
-                directory[place].lineOperation?.untoldChanges = earlier + [change]
+                var untold = directory[place].lineOperation?.untoldChanges.take() ?? []
+                untold.append(change)
+                directory[place].lineOperation?.untoldChanges = untold
             } else {
                 if let place { settled += directory[place].lineOperation?.untoldChanges.take() ?? [] }
                 settled.append(change)
@@ -110,8 +201,9 @@ extension CacheHome {
 
     /// Keeps the changes whose invalidations an ending epoch no longer waits for.
     mutating func withholdUntoldChanges() {
+        feeds.lastUnrecorded = 0
         guard feeds.isWanted else { return }
-        feeds.withheld += uncommitted.loggedWrites.compactMap(ChangedKey.init)
+        feeds.withheld += uncommitted.loggedChanges
         for (_, key) in open {
             feeds.withheld += directory.find(key).flatMap { directory[$0].lineOperation?.untoldChanges } ?? []
         }

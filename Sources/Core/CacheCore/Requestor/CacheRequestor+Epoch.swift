@@ -16,7 +16,7 @@ extension CacheRequestor {
         if view.version > self.view.version { self.view = view }
         if own != member {
             dropLines(now, &effects)
-            subscriber.beginEpoch(isOfSameTerm: false, &effects)
+            subscriber.beginAnew(&effects)
             member = own
             epoch = .none
             home = nil
@@ -100,6 +100,8 @@ extension CacheRequestor {
             case .reading, .putting: break
             }
         }
+        // The home keeps the changes of its term for those who subscribe before its epoch opens.
+        subscriber.tick(now, every: configuration.resendInterval, &effects)
         let terms = configuration.storeBytes.map { StoreTerms(policies: configuration.storePolicies, bytes: $0) }
         effects.send.append(.synchronised(view: view, policies: configuration.storePolicies.digest, terms: terms))
         for place in open where lineOperations[place].sentAt == nil { send(place, now, &effects) }

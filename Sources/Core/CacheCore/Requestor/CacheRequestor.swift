@@ -38,6 +38,8 @@ package struct CacheRequestor: ~Copyable {
     package var weight = 1
     /// Uses of lines, counted over the node; the caller keeps it.
     package var tick: UInt64 = 0
+    /// The date at which the node's monotonic clock stood at zero. The caller keeps it for the writes without the log.
+    package var dateOrigin: UInt64 = 0
 
     struct Flush: KeyRecord {
         static var vacant: Flush { Flush(version: .zero, since: 0, resendAt: .distantFuture) }
@@ -81,6 +83,7 @@ package struct CacheRequestor: ~Copyable {
         callBytes = other.callBytes
         weight = other.weight
         tick = other.tick
+        dateOrigin = other.dateOrigin
     }
 
     // MARK: Reading
@@ -93,7 +96,7 @@ package struct CacheRequestor: ~Copyable {
 
     @inline(__always) private func hasLapsed(_ slot: LineSlot, _ now: Instant) -> Bool {
         let end = lines.expiresAt(slot)
-        return end != 0 && now.milliseconds + lines.flags(slot).margin >= end
+        return end != 0 && Expiry.hasCome(end, at: now.milliseconds + lines.flags(slot).margin)
     }
 
     func hit(_ key: CacheKey, _ now: Instant) -> LineSlot? { key.bytes.withUnsafeBytes { hit(key.hash, $0, now: now) } }
@@ -147,7 +150,7 @@ package struct CacheRequestor: ~Copyable {
         return LineData(
             value: collection != nil ? [] : lines.exists(slot) ? [UInt8](lines.value(slot)) : nil,
             version: lines.version(slot),
-            remaining: end == 0 ? nil : end - min(end, now.milliseconds),
+            remaining: end == 0 ? nil : Expiry.left(until: end, at: now.milliseconds),
             collection: collection
         )
     }
@@ -284,7 +287,7 @@ package struct CacheRequestor: ~Copyable {
             version: fields.version,
             expiresAt: fields.expiresAt
         )
-        let change = operation.evaluate(current, now: now.milliseconds)
+        let change = operation.evaluate(current, now: now.milliseconds, origin: dateOrigin)
         switch change.effect {
         case .none: return (change.answer, fields.version)
         case .store(let value, let expiresAt):

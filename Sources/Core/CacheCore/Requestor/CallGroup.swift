@@ -21,7 +21,7 @@ struct CallGroup {
         }
         calls = [first]
         (self.payload, self.durability) = (payload, durability)
-        guard !queue.isEmpty, payload.token == 0, payload.earlier.isEmpty else { return }
+        guard !queue.isEmpty, payload.mayShareEntry else { return }
         if let bytes = payload.operation.sharedBytes { gather(&queue, max, bytes) }
     }
 
@@ -45,7 +45,7 @@ struct CallGroup {
                 && !(beginsWithSet && next.operation.setsExpiry)
             // Members that are put back are sent for far longer than a client waits, and need no room.
             let isAlike = durability == self.durability && next.operation.isMove == payload.operation.isMove
-            guard next.token == 0, next.earlier.isEmpty, isAlike, mayFollow, calls.count < max,
+            guard next.mayShareEntry, isAlike, mayFollow, calls.count < max,
                 let more = next.operation.sharedBytes, bytes + more <= CacheWrite.maxGroupBytes
             else {
                 left += queue[place...]
@@ -59,6 +59,10 @@ struct CallGroup {
         let last = operations.removeLast()
         if !operations.isEmpty { payload = WritePayload(earlier: operations, last) }
     }
+}
+
+extension WritePayload {
+    fileprivate var mayShareEntry: Bool { token == 0 && earlier.isEmpty && events.isEmpty }
 }
 
 extension CacheCall {

@@ -14,6 +14,10 @@ package struct ChangeSubscriber: Sendable {
     private var renewAt = Instant.zero
     private var unanswered = 0
     private var isEpochNew = true
+    /// The log index up to which it has heard of every change.
+    private var through: UInt64?
+    /// Whether a new home has yet to say that its reports go on from there.
+    private var isResuming = false
 
     /// Whether the home reports the changes under all wanted prefixes.
     package var isConfirmed: Bool { confirmed == wanted.number }
@@ -22,22 +26,28 @@ package struct ChangeSubscriber: Sendable {
     var isIdle: Bool { wanted.prefixes.isEmpty && isConfirmed }
 
     /// - Parameter prefixes: A result of `PrefixSubscription.covering`.
-    package mutating func want(_ prefixes: [[UInt8]], withCauses: Bool = false) {
-        let wantsCauses = withCauses || wanted.wantsCauses
-        guard prefixes != wanted.prefixes || wantsCauses != wanted.wantsCauses else { return }
-        wanted = PrefixSubscription(number: wanted.number + 1, prefixes: prefixes, wantsCauses: wantsCauses)
+    package mutating func want(_ prefixes: [[UInt8]]) {
+        guard prefixes != wanted.prefixes else { return }
+        wanted = PrefixSubscription(number: wanted.number + 1, prefixes: prefixes)
         renewAt = .zero
     }
 
-    /// A home that is asked for causes also goes on with its reports from one epoch of its term to the next.
+    /// A node that has lost its lease may go without reports for any time.
+    mutating func beginAnew(_ effects: inout RequestorEffects) {
+        through = nil
+        beginEpoch(isOfSameTerm: false, &effects)
+    }
+
+    /// A home goes on with its reports from one epoch of its term to the next.
     mutating func beginEpoch(isOfSameTerm: Bool, _ effects: inout RequestorEffects) {
         renewAt = .zero
         unanswered = 0
         isEpochNew = true
-        guard !isOfSameTerm || !wanted.wantsCauses else { return }
+        guard !isOfSameTerm else { return }
         confirmed = wanted.prefixes.isEmpty ? wanted.number : 0
         sequence = 0
-        effects.hasNewFeed = true
+        isResuming = through != nil && !wanted.prefixes.isEmpty
+        if !isResuming { effects.hasNewFeed = true }
     }
 
     mutating func tick(_ now: Instant, every interval: Interval, _ effects: inout RequestorEffects) {
@@ -55,6 +65,9 @@ package struct ChangeSubscriber: Sendable {
         guard report.sequence > sequence else { return }
         if exchange(&isEpochNew, with: false) { effects.hasLateChanges = true }
         if isFed, report.sequence > sequence + 1 { effects.hasMissedChanges = true }
+        if PlantedFeedBug.feedResumesBehindGap.isPlanted { isResuming = false }
+        if exchange(&isResuming, with: false), report.since ?? .max > through ?? 0 { effects.hasMissedChanges = true }
+        through = report.through ?? through
         (confirmed, sequence, unanswered) = (report.subscription, report.sequence, 0)
         for (place, key) in report.keys.enumerated() {
             effects.changed.append(ChangedKey(key, causes: place < report.causes.count ? report.causes[place] : []))

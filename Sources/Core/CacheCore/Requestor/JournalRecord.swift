@@ -68,7 +68,7 @@ package struct JournalClock: Sendable, Equatable {
             let (sum, overflow) = written.uptime.addingReportingOverflow(wall > written.wall ? wall - written.wall : 0)
             gone = overflow ? .max : sum
         }
-        return time > gone ? time - gone : 0
+        return Expiry.left(until: time, at: gone)
     }
 }
 

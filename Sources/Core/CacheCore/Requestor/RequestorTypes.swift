@@ -248,7 +248,9 @@ struct LineOperation: KeyRecord {
                 earlier: operations,
                 last,
                 data: write.payload.data,
-                token: write.payload.token
+                token: write.payload.token,
+                events: write.payload.events,
+                witness: write.payload.witness
             )
             kind = .writing(write)
         }

@@ -84,6 +84,8 @@ extension CacheState {
             taker.keyBalance[entry.key.database.number] &-= 1
             if entry.expiresAt != 0 { effects.expiries.append((entry.key, entry.expiresAt)) }
         }
+        // The source may have forgotten fences of these keys.
+        fenceLosses? += 1
         store.floors.begin(at: store.floor)
         store.raiseFloor(to: piece.floor)
         if !PlantedSlotBug.versionsNotRaised.isPlanted {

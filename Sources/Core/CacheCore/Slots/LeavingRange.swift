@@ -55,7 +55,7 @@ package struct LeavingRange: Sendable {
 
 extension CacheEntry {
     func remaining(at stamp: UInt64) -> UInt64? {
-        expiresAt == 0 || PlantedSlotBug.expiryLeftBehind.isPlanted ? nil : expiresAt - min(expiresAt, stamp)
+        expiresAt == 0 || PlantedSlotBug.expiryLeftBehind.isPlanted ? nil : Expiry.left(until: expiresAt, at: stamp)
     }
 
     fileprivate func needsPieces(of size: EntrySize) -> Bool {

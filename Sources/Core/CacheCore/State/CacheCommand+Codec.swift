@@ -5,8 +5,9 @@ extension CacheCommand: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
         switch self {
         case .write(let key, let payload):
-            writer.put(Byte(1), key)
+            writer.put(Byte(payload.isExtended ? 29 : 1), key)
             writer.put(payload.earlier, payload.operation, payload.data, payload.token)
+            if payload.isExtended { payload.encodeExtension(into: &writer) }
         case .persist(let entries): writer.put(Byte(2), entries)
         case .expire(let entries): writer.put(Byte(3), entries)
         case .removeAll(.zero): writer.u8(4)
@@ -39,16 +40,16 @@ extension CacheCommand: ByteCodable {
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         switch try reader.u8() {
-        case 1:
+        case let tag where tag == 1 || tag == 29:
             let key: CacheKey = try reader.read()
             let earlier: [CacheOperation] = try reader.earlier()
-            self = try .write(
-                key,
+            let payload = try WritePayload(
                 earlier: earlier,
                 reader.read(),
                 data: reader.read(),
                 token: reader.token(after: earlier)
             )
+            self = .write(key, tag == 1 ? payload : try payload.extended(from: &reader))
         case 2: self = try .persist(reader.list(limit: Self.maxBatch, "cache entries"))
         case 3: self = try .expire(reader.list(limit: Self.maxBatch, "cache entries"))
         case 4: self = .removeAll(.zero)

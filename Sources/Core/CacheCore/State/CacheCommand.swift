@@ -54,6 +54,14 @@ package enum CacheCommand: Sendable, Equatable {
         .write(key, WritePayload(earlier: earlier, operation, data: data, token: token))
     }
 
+    /// Whether it concerns only the nodes that may hold lines.
+    package var isOfMembers: Bool {
+        switch self {
+        case .join, .remove, .stand, .choose: true
+        default: false
+        }
+    }
+
     /// Of whose line operations it is a part, if a home proposed it; none: of all.
     var keys: [CacheKey] {
         switch self {

@@ -12,7 +12,7 @@ extension CacheState {
         transactions.markUsed()
         // Somebody may have subscribed by the time that a prepared change takes effect.
         let wantsCauses = if case .prepare = command { true } else { effects.wantsChanges }
-        var run = StepEvaluation(version, now: stamp, wantsCauses: wantsCauses)
+        var run = StepEvaluation(version, now: stamp, origin: dateOrigin, wantsCauses: wantsCauses)
         switch command {
         case .commit(let part):
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
@@ -74,7 +74,7 @@ extension CacheState {
         guard transactions.tables.prepared[id]?.awaits(piece) ?? (piece.number == 0),
             let first = part.steps.first?.key, transactions.tables.prepared[id]?.lastChange?.key ?? first <= first
         else { return .abandoned }
-        var run = StepEvaluation(version, now: progress.stamp, wantsCauses: true)
+        var run = StepEvaluation(version, now: progress.stamp, origin: dateOrigin, wantsCauses: true)
         let begun = leavesOut(.pieceBeginsAnew) ? nil : transactions.tables.prepared[id]?.value(of: first, in: store)
         if let failure = evaluate(part, &run, stamp, firstValue: begun) { return failure }
         var prepared =

@@ -11,8 +11,8 @@ package struct CacheState: Sendable {
     package var leaseChoices = LeaseChoices.vacant
     /// The highest fencing token that each guarded key has been written with.
     var fences = OrderedMap<CacheKey, UInt64>()
-    /// Guarded keys that are remembered for each slot; above it the one with the lowest token is forgotten.
-    package static let maxFences = 65_536
+    /// How often it may have forgotten some of those, from rule set 11 on.
+    package var fenceLosses: UInt64?
     /// What is larger is freed by another thread.
     static let discardedBytes = 1 << 20
 
@@ -31,6 +31,8 @@ package struct CacheState: Sendable {
     var history: TransactionHistory?
     /// Whether an operation beyond a limit fails its transaction, whose others may remove what it was to read.
     private(set) var abortsAtLimits = false
+    /// The date at which cluster time stood at zero. Its owner takes it from the shard's calendar.
+    package var dateOrigin: UInt64 = 0
     #if PLANTED_BUGS
         package var plantedTransactionBug: PlantedTransactionBug?
     #endif
@@ -60,6 +62,7 @@ package struct CacheState: Sendable {
     package mutating func follow(_ rules: RuleSet) {
         store.hasExactFloor = rules.hasExactVersionFloor
         abortsAtLimits = rules.abortsAtLimits
+        if rules.countsForgottenFences, fenceLosses == nil { fenceLosses = 1 }
     }
 
     // MARK: Reading
@@ -109,7 +112,7 @@ package struct CacheState: Sendable {
                 let hash = entry.key.hash
                 guard let current = store.get(entry.key, hash: hash), current.version == entry.version else { continue }
                 if current.isExpired(stamp) {
-                    change(.remove, entry.key, version, &effects, causes: ChangeCauses(.expired))
+                    change(.remove, entry.key, version, &effects, causes: [ChangeCauses(.expired)])
                 }
             }
         case .undo(let undo): change(undo.effect, undo.key, version, &effects)
@@ -190,6 +193,7 @@ package struct CacheState: Sendable {
                 expiresAt: set.lifetime == 0 ? 0 : stamp &+ UInt64(set.lifetime),
                 isDirty: store.isWrittenBack
             )
+            let old = effects.wantsChanges ? current(CacheKey([UInt8](key))) : nil
             var found = store.locate(entry)
             if store.hasCollection(at: found) {
                 leaveCollection(CacheKey([UInt8](key)), for: .remove, &effects)
@@ -199,7 +203,7 @@ package struct CacheState: Sendable {
             guard store.put(entry, at: found) else { return }
             report(
                 CacheKey([UInt8](key)),
-                .ofSet(expires: entry.expiresAt != 0),
+                [ChangeCauses.ofSet(expires: entry.expiresAt != 0).meeting(old, at: stamp)],
                 expiresAt: entry.expiresAt,
                 expiringBefore: expiring,
                 &effects
@@ -247,8 +251,9 @@ package struct CacheState: Sendable {
         let (data, token) = (payload.data, payload.token)
         if data == nil, token == 0, payload.earlier.isEmpty, !payload.operation.needsCurrent {
             // What a plain SET takes the place of need not be looked for.
-            let outcome = payload.operation.evaluate(store.absent, now: stamp)
-            change(outcome.effect, key, version, &effects)
+            let outcome = payload.operation.evaluate(store.absent, now: stamp, origin: dateOrigin)
+            let causes = effects.wantsChanges ? events(of: payload, outcome.effect, key, stamp) : nil
+            change(outcome.effect, key, version, &effects, causes: causes)
             return .written(outcome.answer, version)
         }
         // The history may need the collection as it was.
@@ -268,43 +273,29 @@ package struct CacheState: Sendable {
                 expiresAt: data.remaining.map { stamp &+ $0 } ?? 0
             )
         }
-        guard raiseFence(key, token) else {
+        if token != 0, let refusal = refusal(ofGuarded: payload, key) {
             // The owner's data reaches the log all the same, as below: its line may be about to be somebody else's.
             if let data = newer { store(data, key, stamp, &effects) }
-            return .written(.refused(.fenced), current.version)
+            return .written(refusal, current.version)
         }
-        var run = OperationRun(current, version, stamp, wantsCauses: effects.wantsChanges)
+        var run = OperationRun(current, version, stamp, origin: dateOrigin, wantsCauses: effects.wantsChanges)
         if lent != nil { run.swapCollection(with: &lent) }
         let (outcomes, last) = run.carryOut(payload)
         if lent != nil, let collection = run.current.collection { store.takeBack(collection, of: key) }
         let effect = run.effect
         if case .none = effect {
             if let data = newer { store(data, key, stamp, &effects) }
+            if !run.causes.isEmpty { effects.changed.append(key, causes: run.causes) }
         } else {
             self.change(effect, key, last.version, &effects, causes: run.causes)
         }
         return .written(last.answer, last.version, earlier: outcomes)
     }
 
-    mutating func raiseFence(_ key: CacheKey, _ token: UInt64) -> Bool {
-        guard token != 0 else { return true }
-        if let highest = fences[key], token < highest { return false }
-        fences[key] = token
-        if fences.count > Self.maxFences { forgetLowestFences() }
-        return true
-    }
-
-    /// The search takes longer in a shard with several slots, so that forgets several fences at once.
-    private mutating func forgetLowestFences() {
-        let count = slots?.weight ?? 1
-        guard fences.count > Self.maxFences * count else { return }
-        let batch = min(count * count, 256)
-        var lowest: [(key: CacheKey, value: UInt64)] = []
-        for fence in fences where lowest.count < batch || fence.value < lowest[batch - 1].value {
-            lowest.insert(fence, at: partitionPoint(to: lowest.count) { lowest[$0].value <= fence.value })
-            if lowest.count > batch { lowest.removeLast() }
-        }
-        for fence in lowest { fences[fence.key] = nil }
+    private func events(of payload: WritePayload, _ effect: CacheEffect, _ key: CacheKey, _ stamp: UInt64)
+        -> [ChangeCauses]
+    {
+        (payload.events.isEmpty ? [ChangeCauses(of: effect)] : payload.events).meeting(current(key), at: stamp)
     }
 
     /// What an owner wrote without the log, if it is newer.
@@ -318,7 +309,7 @@ package struct CacheState: Sendable {
         _ key: CacheKey,
         _ version: CacheVersion,
         _ effects: inout CacheEffects,
-        causes: ChangeCauses? = nil,
+        causes: [ChangeCauses]? = nil,
         isRemembered: Bool = false
     ) {
         if store.hasCollections {
@@ -326,15 +317,26 @@ package struct CacheState: Sendable {
             if key == effects.copiedKey { noteCopied(effect, key, version, &effects) }
         }
         let expiring = store.expiringCount
-        guard store.apply(effect, to: key, hash: key.hash, at: version) else { return }
-        report(key, causes ?? ChangeCauses(of: effect), expiresAt: effect.expiresAt, expiringBefore: expiring, &effects)
+        guard store.apply(effect, to: key, hash: key.hash, at: version) else {
+            if effects.wantsChanges, !effect.isChange, let causes, !causes.isEmpty {
+                effects.changed.append(key, causes: causes)
+            }
+            return
+        }
+        report(
+            key,
+            causes ?? [ChangeCauses(of: effect)],
+            expiresAt: effect.expiresAt,
+            expiringBefore: expiring,
+            &effects
+        )
     }
 
     /// Tells the effects of a change. The key is made only if they need it.
     @inline(__always)
     private mutating func report(
         _ changed: @autoclosure () -> CacheKey,
-        _ causes: @autoclosure () -> ChangeCauses,
+        _ causes: @autoclosure () -> [ChangeCauses],
         expiresAt: UInt64,
         expiringBefore: Int,
         _ effects: inout CacheEffects
@@ -343,7 +345,7 @@ package struct CacheState: Sendable {
         guard changesExpiry || effects.wantsChanges || store.isWrittenBack else { return }
         let key = changed()
         if changesExpiry { effects.expiries.append((key, expiresAt)) }
-        if effects.wantsChanges { effects.changed.append(ChangedKey(key, causes: causes())) }
+        if effects.wantsChanges { effects.changed.append(key, causes: causes()) }
         if store.isWrittenBack { effects.dirty.append(key) }
     }
 }

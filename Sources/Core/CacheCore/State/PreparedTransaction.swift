@@ -40,7 +40,7 @@ struct PreparedTransaction: Sendable {
     mutating func append(_ piece: Piece, isLast: Bool) {
         var piece = piece
         if !pieces.isEmpty, lastChange?.key == piece.changes.first?.key {
-            piece.changes[0].effect.follow(pieces[pieces.count - 1].changes.removeLast().effect)
+            piece.changes[0].follow(pieces[pieces.count - 1].changes.removeLast())
             if lastChange == nil { piece.growth += pieces.removeLast().growth }
         }
         pieces.append(piece)
@@ -73,6 +73,15 @@ struct PreparedTransaction: Sendable {
         case .remove: return CacheCurrent(value: nil, version: piece.version)
         case .store(let value, let end): return CacheCurrent(value: value, version: piece.version, expiresAt: end)
         }
+    }
+}
+
+extension KeyChange {
+    fileprivate mutating func follow(_ earlier: consuming KeyChange) {
+        var all = earlier.causes.take() ?? []
+        all += causes ?? []
+        causes = all
+        effect.follow(exchange(&earlier.effect, with: .none))
     }
 }
 

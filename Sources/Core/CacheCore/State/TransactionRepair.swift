@@ -157,7 +157,7 @@ package struct TransactionRepair: Sendable {
     }
 
     private func data(of change: KeyChange, _ version: CacheVersion, stamp: UInt64) -> CacheKeyData {
-        guard case .store(let value, let end) = change.effect, end == 0 || end > stamp else {
+        guard case .store(let value, let end) = change.effect, !Expiry.hasCome(end, at: stamp) else {
             return CacheKeyData(change.key, LineData(value: nil, version: version))
         }
         return CacheKeyData(

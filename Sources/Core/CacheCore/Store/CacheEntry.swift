@@ -6,7 +6,7 @@ package struct CacheEntry: Sendable, Equatable {
     /// Nil: a tombstone, of a removed key that Redis may still have.
     package let value: [UInt8]?
     package let version: CacheVersion
-    /// Milliseconds of the cluster's clock; zero: never.
+    /// The `Expiry` in cluster time.
     package let expiresAt: UInt64
     /// Still to be written back.
     package let isDirty: Bool

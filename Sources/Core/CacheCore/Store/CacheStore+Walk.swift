@@ -45,7 +45,7 @@ extension CacheStore {
             // A key of another slot costs little, but the work has to be bounded.
             seen += isOfSlot ? slot.among : 1
             guard isOfSlot else { return true }
-            if record.exists, type ?? record.type == record.type, record.expiresAt == 0 || record.expiresAt > now {
+            if record.exists, type ?? record.type == record.type, !Expiry.hasCome(record.expiresAt, at: now) {
                 page.keys.append(record.key)
             }
             return true

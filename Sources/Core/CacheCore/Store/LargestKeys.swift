@@ -65,7 +65,7 @@ package struct SizeWalk: Sendable {
         var left = count
         cursor = store.visit(from: start) { record in
             left -= 1
-            guard record.exists, found.mayTake(record), record.expiresAt == 0 || record.expiresAt > now,
+            guard record.exists, found.mayTake(record), !Expiry.hasCome(record.expiresAt, at: now),
                 slots?.serves(record.hash) != false
             else { return left > 0 }
             let key = record.key

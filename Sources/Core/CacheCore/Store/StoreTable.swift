@@ -104,7 +104,7 @@ package struct StoreFigures: Sendable {
     @inline(__always) init(_ record: StoreRecord, _ policies: StorePolicies) {
         (bytes, digest) = (record.cost, record.digest)
         if record.exists { count = 1 } else { tombstoneCount = 1 }
-        if record.expiresAt != 0 { (expiringCount, expirySum) = (1, UInt128(record.expiresAt)) }
+        if record.expiresAt != 0 { (expiringCount, expirySum) = (1, UInt128(Expiry.time(of: record.expiresAt))) }
         if record.isDirty { (dirtyCount, dirtyBytes) = (1, bytes) }
         if policies.evicts, policies.policy(of: record) != .noEviction { evictableBytes = bytes }
     }

@@ -16,11 +16,10 @@ package struct KeyDraft {
     package var sendsParts: Bool = false
     /// The home's copy with those operations, while the draft has only a stub.
     private var copy: DraftTicket?
-    /// Whether it keeps its `effect` and `causes` in place of its `operations`, as it does at the home itself.
+    /// Whether it keeps its `effect` in place of its `operations`, as it does at the home itself.
     package var keepsEffect = false
     /// The sum of the changes of a collection, as one element or none.
     private var edited: [CollectionChange] = []
-    private(set) var causes: ChangeCauses = []
     /// The key with whose stored value it began, if that has not been replaced since.
     private(set) var source: CacheKey?
 
@@ -52,20 +51,40 @@ package struct KeyDraft {
         return .edit(change)
     }
 
-    /// Also returns whether the operation has changed the key.
-    package mutating func carryOut(_ operation: CacheOperation, valueBytes: Int) -> (
-        answer: CacheAnswer, isChange: Bool
-    ) {
-        let change = evaluate(operation)
-        defer {
-            if keepsEffect, change.effect.isChange {
-                causes.note(operation, leavesKey: current.value != nil, hadLapsed: false)
-            }
+    /// Also returns whether the operation has changed the key, and if they are wanted its events.
+    package mutating func carryOut(
+        _ operation: CacheOperation,
+        valueBytes: Int,
+        today: @autoclosure () -> UInt64,
+        wantsEvents: Bool = false
+    ) -> (answer: CacheAnswer, isChange: Bool, events: ChangeCauses?) {
+        let change = evaluate(operation, origin: operation.namesDate ? today() : 0)
+        // The home adds what follows from the stored value, which a draft may not know.
+        let isNew = isChanged && current.value == nil
+        var applied: CollectionChange?
+        let (answer, isChange) = apply(change, of: operation, valueBytes: valueBytes) { edit, inverses in
+            guard wantsEvents else { return }
+            applied = edit
+            applied?.inverses = inverses
         }
+        guard wantsEvents else { return (answer, isChange, nil) }
+        guard isChange else {
+            return (answer, false, ChangeCauses(ofIdle: operation, answer: answer, hasKey: current.value != nil))
+        }
+        let events = ChangeCauses(of: operation, leavesKey: current.value != nil, edit: applied)
+        return (answer, true, isNew ? events.creating : events)
+    }
+
+    @inline(__always) private mutating func apply(
+        _ change: CacheChange,
+        of operation: CacheOperation,
+        valueBytes: Int,
+        showing show: (CollectionChange, _ inverses: [CollectionEdit]) -> Void
+    ) -> (answer: CacheAnswer, isChange: Bool) {
         switch change.effect {
         case .edit(let edit) where keepsEffect:
             if !edit.isRelative { source = nil }
-            causes.note(inverses: current.apply(edit))
+            show(edit, current.apply(edit))
             if edited.isEmpty { edited = [edit] } else { edited[0].append(edit) }
             isChanged = true
             return (change.answer, true)
@@ -76,7 +95,7 @@ package struct KeyDraft {
                 if isChanged { log.append(.delete) }
                 logBytes = 0
             }
-            current.apply(edit)
+            show(edit, current.apply(edit))
             note(operation, answered: change.answer)
             return (change.answer, true)
         case .none: return (change.answer, false)
@@ -104,7 +123,7 @@ package struct KeyDraft {
         edited = [change]
     }
 
-    private func evaluate(_ operation: CacheOperation) -> CacheChange {
+    private func evaluate(_ operation: CacheOperation, origin: UInt64) -> CacheChange {
         if case .collection(let read) = operation, let collection = current.collection,
             !read.isWrite || collection.isStub
         {
@@ -116,7 +135,7 @@ package struct KeyDraft {
         var standing = current
         // A changed value has no version until the home gives it one, so no condition on a version holds of it.
         if isChanged { standing.version = CacheVersion(index: .max, minor: .max) }
-        return operation.evaluate(standing, now: 0)
+        return operation.evaluate(standing, now: 0, origin: origin)
     }
 
     /// Each replica copies the string for each operation, so many of them cost more than its new value.

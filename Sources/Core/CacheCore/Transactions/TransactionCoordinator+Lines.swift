@@ -85,10 +85,13 @@ extension TransactionCoordinator {
         case .hold, .prefix: return .held(TransactionHold(number: job.number), job.askedValues)
         // A change of a collection cannot be sent as a new value.
         case .commit where job.writes && job.values[0].collection != nil: return attempt(&job, now, &effects)
+        // Only a home knows the date.
+        case .commit where job.writes && job.steps[0].operations.contains(where: \.namesDate):
+            return attempt(&job, now, &effects)
         case .commit(let durability) where durability.isLogged && job.changesPart: return attempt(&job, now, &effects)
         case .commit(let durability):
             // The clock of this run stands at zero, so a time to live is a moment in it.
-            var run = StepEvaluation(CacheVersion(index: .max), now: 0, wantsCauses: false)
+            var run = StepEvaluation(CacheVersion(index: .max), now: 0, origin: 0, wantsCauses: false)
             let currents = job.values.map {
                 CacheCurrent(
                     value: $0.value,
@@ -108,7 +111,7 @@ extension TransactionCoordinator {
                 return .committed(zip(run.outcomes, currents).map { StepOutcome($0.answers, $1.version) })
             }
             job.enter(.writing(answers: run.outcomes[0].answers))
-            call(&job, 0, .write(WritePayload(operation), durability), &effects)
+            call(&job, 0, .write(WritePayload(operation, events: job.steps[0].events ?? []), durability), &effects)
             return nil
         }
     }
@@ -152,7 +155,7 @@ extension TransactionJob {
             // A home would refuse all of them for one that is not valid.
             step.operations.allSatisfy({ $0.validate(key: step.key) == nil })
         else { return nil }
-        guard step.operations.count > 1 else { return WritePayload(last) }
+        guard step.operations.count > 1 else { return WritePayload(last, events: step.events ?? []) }
         let bytes = step.operations.reduce(0) { $0 + ($1.sharedBytes ?? $1.storedBytes) }
         guard max(bytes, step.bytes) <= CacheWrite.maxGroupBytes, step.operations.count(where: \.returnsContent) <= 1,
             // Long answers would make the entry leave out what follows them.
@@ -161,7 +164,7 @@ extension TransactionJob {
         else {
             return nil
         }
-        return WritePayload(earlier: step.operations.dropLast(), last)
+        return WritePayload(earlier: step.operations.dropLast(), last, events: step.events ?? [])
     }
 }
 

@@ -13,7 +13,11 @@ extension TransactionCoordinator {
         if waits { beginAttempt(&job) } else { job.divide() }
         statistics.prepares += 1
         job.outcomes = Array(repeating: StepOutcome([], .zero), count: job.keys.count)
-        job.pieces = TransactionPieces(size: configuration.piece, cutsSteps: !configuration.isWrittenBack)
+        job.pieces = TransactionPieces(
+            size: configuration.piece,
+            cutsSteps: !configuration.isWrittenBack,
+            marksParts: job.hasEvents
+        )
         job.enter(.piecing(waits: waits))
         job.renewsAt = now
         renew(&job, now, &effects)

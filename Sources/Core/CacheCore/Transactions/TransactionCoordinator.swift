@@ -97,6 +97,7 @@ package struct TransactionCoordinator: Sendable {
                 isPrefixLost = job.prefix == nil
                 job.isLarge = job.isLarge || commit.steps.contains(where: \.isWrite)
             }
+            job.hasEvents = commit.hasEvents
             if commit.lacksLines { job.isBusy = job.keys.map { _ in true } }
             job.steps = commit.markedSteps(isHeld: !job.held.isEmpty && !configuration.isWrittenBack)
         case .consistentRead(let keys): job.read(keys)

@@ -85,6 +85,7 @@ struct TransactionJob: Sendable {
     var setback: TransactionReply?
     /// Whether no request could take all that it has for a shard, and the pieces of its commit if so.
     var isLarge = false
+    var hasEvents = false
     var pieces: TransactionPieces?
     var renewsAt = Instant.zero
     /// Few jobs have one, and all are moved often.

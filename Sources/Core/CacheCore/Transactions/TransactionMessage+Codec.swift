@@ -108,12 +108,16 @@ extension TransactionStep: ByteCodable {
     private static let overdraftMark: UInt8 = 255
     private static let deferralMark: UInt8 = 254
     private static let creditMark: UInt8 = 253
+    private static let eventMark: UInt8 = 252
+    private static let continuationMark: UInt8 = 251
 
     package func encode(into writer: inout ByteWriter) {
         writer.put(key)
         if mayOverdraw { writer.u8(Self.overdraftMark) }
         if defersExpiry { writer.u8(Self.deferralMark) }
         if credit > 0 { writer.put(Byte(Self.creditMark), UInt64(credit)) }
+        if let events { writer.put(Byte(Self.eventMark), events) }
+        if continuesCommand { writer.u8(Self.continuationMark) }
         writer.put(condition, operations)
     }
 
@@ -122,6 +126,8 @@ extension TransactionStep: ByteCodable {
         mayOverdraw = try reader.skip(byte: Self.overdraftMark)
         defersExpiry = try reader.skip(byte: Self.deferralMark)
         if try reader.skip(byte: Self.creditMark) { credit = try reader.count(limit: .max, "bytes") }
+        if try reader.skip(byte: Self.eventMark) { events = try reader.events() }
+        continuesCommand = try reader.skip(byte: Self.continuationMark)
         condition = try reader.read()
         operations = try reader.list(limit: EntrySize.largest.operations, "operations")
     }

@@ -12,6 +12,8 @@ struct TransactionPieces: Sendable {
 
     private let size: EntrySize
     private let cutsSteps: Bool
+    /// Whether a piece may say that it begins within an operation.
+    private let marksParts: Bool
     /// The place of the next piece: its part, the key in that, the key's operation, and the member in that.
     private(set) var part = 0
     private var key = 0
@@ -21,7 +23,8 @@ struct TransactionPieces: Sendable {
     /// The steps of the last piece, by their places in the transaction.
     private var sent: [(place: Int, origins: [Origin])] = []
 
-    init(size: EntrySize, cutsSteps: Bool) {
+    init(size: EntrySize, cutsSteps: Bool, marksParts: Bool = false) {
+        self.marksParts = marksParts
         self.size = size
         self.cutsSteps = cutsSteps
     }
@@ -36,7 +39,7 @@ struct TransactionPieces: Sendable {
             let share = operation < operations.count ? operations[operation].part(from: member, within: size) : nil
             var head = sent.last?.place == places[key] ? nil : steps[places[key]]
             head?.operations = []
-            if operation > 0 || member > 0 { head?.condition = .always }
+            if operation > 0 || member > 0 { head?.followEarlierPiece(withinOperation: marksParts && member > 0) }
             if let head { taken.add(head) }
             if let share { taken.add(share.operation) }
             // A home takes a key only with its first piece, so that one must show that the key is written.
@@ -84,6 +87,15 @@ struct TransactionPieces: Sendable {
             }
         }
         return true
+    }
+}
+
+extension TransactionStep {
+    /// The step's first piece has had its condition and its events.
+    fileprivate mutating func followEarlierPiece(withinOperation: Bool) {
+        condition = .always
+        if events != nil { events = [] }
+        continuesCommand = withinOperation
     }
 }
 

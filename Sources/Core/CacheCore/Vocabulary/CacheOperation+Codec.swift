@@ -53,6 +53,7 @@ extension ExpiryChange: ByteCodable {
         case .keep: writer.u8(0)
         case .never: writer.u8(1)
         case .after(let milliseconds): writer.put(Byte(2), Fixed(UInt64(bitPattern: milliseconds)))
+        case .at(let date): writer.put(Byte(3), Fixed(UInt64(bitPattern: date)))
         }
     }
 
@@ -61,6 +62,7 @@ extension ExpiryChange: ByteCodable {
         case 0: self = .keep
         case 1: self = .never
         case 2: self = try .after(Int64(bitPattern: reader.u64()))
+        case 3: self = try .at(Int64(bitPattern: reader.u64()))
         case let tag: throw .unknownTag(what: "expiry", value: UInt64(tag))
         }
     }
@@ -103,6 +105,7 @@ extension CacheAnswer: ByteCodable {
         case .numbers(let numbers): writer.put(Byte(6), numbers)
         case .collection(let answer, let isChange): writer.put(Byte(7), answer, isChange)
         case .stub(let stub): writer.put(Byte(8), stub)
+        case .fenceUnknown(let losses): writer.put(Byte(9), losses)
         }
     }
 
@@ -117,6 +120,7 @@ extension CacheAnswer: ByteCodable {
         case 6: self = try .numbers(reader.read())
         case 7: self = try .collection(reader.read(), isChange: reader.read())
         case 8: self = try .stub(reader.read())
+        case 9: self = try .fenceUnknown(losses: reader.read())
         case let tag: throw .unknownTag(what: "cache answer", value: UInt64(tag))
         }
     }

@@ -53,6 +53,8 @@ extension CacheOperation {
     /// Whether nothing of the old value is left afterwards.
     var replacesValue: Bool { if case .setCollection = self { true } else { facts.replaces } }
     var expiryChange: ExpiryChange { facts.expiry }
+    /// Whether only somebody who knows the date can evaluate it.
+    package var namesDate: Bool { if case .at = facts.expiry { true } else { false } }
 
     /// Whether it is not enough to know the key's existence, version and expiry.
     var needsValue: Bool { facts.reads || !facts.replaces }
@@ -76,7 +78,7 @@ extension CacheAnswer {
     /// Whether no refusal or condition has stopped the operation. DEL of an absent key is carried out too.
     package var isCarriedOut: Bool {
         switch self {
-        case .notDone, .refused, .stub: false
+        case .notDone, .refused, .stub, .fenceUnknown: false
         case .value(_, let wasApplied), .collection(_, let wasApplied): wasApplied
         case .done, .count, .number, .numbers: true
         }

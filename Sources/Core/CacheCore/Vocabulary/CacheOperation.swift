@@ -35,6 +35,19 @@ package enum ExpiryChange: Sendable, Equatable {
     case never
     /// In so many milliseconds from when the change is carried out; zero or less: at once, which removes the key.
     case after(Int64)
+    /// At this date, in milliseconds since 1970, however late the change is carried out. It needs feature level 8.
+    case at(Int64)
+
+    /// The expiry of another key, which has so much time left at that date.
+    package init(left: UInt64?, today: @autoclosure () -> UInt64) {
+        guard let left else {
+            self = .never
+            return
+        }
+        self =
+            Expiry.isDate(left)
+            ? .at(Expiry.date(after: left, from: Int64(clamping: today()))) : .after(Int64(clamping: left))
+    }
 }
 
 /// What must hold of the key for a change to be made.
@@ -69,7 +82,7 @@ package struct CacheCurrent: Sendable, Equatable {
     /// Nil: the key is absent.
     package var value: [UInt8]?
     package var version: CacheVersion
-    /// In the clock of `evaluate`'s `now`; zero: never.
+    /// The `Expiry` in the clock of `evaluate`'s `now`.
     package var expiresAt: UInt64
     package var collection: CacheCollection?
 
@@ -112,6 +125,9 @@ package enum CacheAnswer: Sendable, Equatable {
     /// What `get` finds under a key with a collection.
     case stub(CacheCollection)
     case refused(CacheRefusal)
+    /// Nothing was done, and the lock has to be checked again with the shard's count for a `FenceWitness`. That is nil
+    /// if the key is in another shard than the node thought.
+    case fenceUnknown(losses: UInt64?)
 }
 
 /// What one operation of several answered, with the key's version after it.

@@ -21,6 +21,8 @@ package struct CacheTransaction: Sendable, Equatable {
     package var lacksLines: Bool = false
     /// The closed prefix that it has listed, under which nobody else may have written.
     package var prefix: TransactionHold?
+    /// Whether its steps may say which events they give.
+    package var hasEvents: Bool = false
 
     package init(_ steps: [TransactionStep]) { self.steps = steps }
 
@@ -90,6 +92,11 @@ package struct TransactionStep: Sendable, Equatable {
     package var credit = 0
     /// Whether a key that has lapsed while it was held still counts as there, from feature level 7 on.
     package var defersExpiry = false
+    /// The events of the commands that its operations sum up, from feature level 8 on. Without them, the home takes
+    /// each operation for a command.
+    package var events: [ChangeCauses]?
+    /// Whether its first operation is the rest of one from the previous piece, from feature level 8 on.
+    var continuesCommand = false
 
     package init(_ key: CacheKey, if condition: CacheCondition = .always, _ operations: [CacheOperation] = []) {
         self.key = key
@@ -105,12 +112,14 @@ package struct TransactionStep: Sendable, Equatable {
 
     /// An upper bound on what the step takes in a message.
     package var bytes: Int {
-        operations.reduce(key.bytes.count + condition.comparedBytes + Self.overhead) {
+        operations.reduce(key.bytes.count + condition.comparedBytes + Self.overhead + eventBytes) {
             $0 + $1.arguments.value + $1.arguments.compared + Self.overhead
         }
     }
 
     static let overhead = 32
+
+    var eventBytes: Int { 9 * (events?.count ?? 0) }
 
     /// No replica would decode a longer value, nor a piece with all the reads that precede a key's first write.
     fileprivate var hasValidArguments: Bool {

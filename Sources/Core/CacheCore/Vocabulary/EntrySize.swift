@@ -40,7 +40,7 @@ package struct EntrySize: Sendable, Equatable {
 
     mutating func add(_ step: TransactionStep) {
         keys += 1
-        bytes += step.key.bytes.count + step.condition.comparedBytes + TransactionStep.overhead
+        bytes += step.key.bytes.count + step.condition.comparedBytes + TransactionStep.overhead + step.eventBytes
         for operation in step.operations { add(operation) }
     }
 

@@ -31,14 +31,14 @@ extension PlainSet {
     init?(_ key: CacheKey, _ write: CacheWrite) {
         let payload = write.payload
         guard case .set(let value, let expiry, .always, wantsOld: false) = payload.operation, payload.earlier.isEmpty,
-            payload.data == nil, payload.token == 0, value.count <= Self.maxValueBytes,
+            payload.data == nil, payload.token == 0, payload.events.isEmpty, value.count <= Self.maxValueBytes,
             !key.isTooLong
         else { return nil }
         let lifetime: Int64
         switch expiry {
         case .never: lifetime = 0
         case .after(let milliseconds) where milliseconds > 0: lifetime = milliseconds
-        case .after, .keep: return nil
+        case .after, .at, .keep: return nil
         }
         self.init(id: write.id, floor: write.floor, key: key, value: value, lifetime: lifetime)
     }

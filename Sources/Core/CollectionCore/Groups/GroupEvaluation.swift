@@ -4,7 +4,7 @@ import SynclinePrimitives
 extension Evaluation {
     mutating func answer(_ action: GroupAction, of name: [UInt8]) throws(CollectionRefusal) -> CollectionAnswer {
         let position: GroupPosition? = value.records.record(at: .groups[name])
-        var group = GroupEvaluation(stream: value, name: name, position: position ?? .vacant)
+        var group = GroupEvaluation(stream: value, name: name, position: position ?? .vacant, options: options)
         let answer: CollectionAnswer
         switch action {
         case .acknowledge where position == nil: return .count(0)
@@ -14,26 +14,37 @@ extension Evaluation {
             // The stream has to outlast its last group.
             edits.append(.record(RecordKey.counts.bytes, StreamProgress(of: value).counts.record))
             growth += name.count
-            answer = group.move(to: start)
+            answer = group.move(to: possible(start))
         case _ where !value.exists: throw .noKey
         case .destroy where position == nil: return .count(0)
         case _ where position == nil: throw .noGroup
         case .pending(let filter): return .members(pending(in: name, filter))
-        case .move(let target): answer = group.move(to: target)
+        case .move(let target): answer = group.move(to: possible(target))
         case .destroy: answer = group.destroy()
         case .addConsumer(let consumer): answer = .count(group.add(consumer) ? 1 : 0)
         case .removeConsumer(let consumer): answer = group.remove(consumer: consumer)
-        case .deliver(let consumer, _, let awaitsAck):
-            answer = group.deliver(action.entryCount, to: consumer, awaitsAck: awaitsAck)
-        case .redeliver(let consumer, let id, _): answer = group.redeliver(action.entryCount, to: consumer, after: id)
+        case .deliver(let consumer, let count, let awaitsAck):
+            answer = group.deliver(max(1, count), to: consumer, awaitsAck: awaitsAck)
+        case .redeliver(let consumer, let id, let count):
+            answer = group.redeliver(max(1, count), to: consumer, after: id)
         case .acknowledge(let ids): answer = .count(ids.count { group.release($0) })
         case .claim(let ids, let claim): answer = group.claim(ids, claim)
         case .autoClaim(let id, _, let claim): answer = group.autoClaim(action.entryCount, from: id, claim)
         }
+        // The answer to XAUTOCLAIM says where to go on, but any other would look complete.
+        if group.isCutShort, options.contains(.current), case .members = answer { throw .writeTooLong }
         // Pending entries do not count as growth, so that workers can drain a stream that is at its limit.
         growth += group.addedBytes
         edits += group.edits
         return answer
+    }
+
+    /// A group cannot have read more entries than its stream has had.
+    private func possible(_ named: GroupPosition) -> GroupPosition {
+        guard options.contains(.current) else { return named }
+        var position = named
+        position.entriesRead = named.entriesRead.map { min($0, StreamProgress(of: value).added) }
+        return position
     }
 }
 
@@ -41,10 +52,15 @@ extension Evaluation {
 private struct GroupEvaluation {
     /// The pending entries that a search looks at for each that it may claim.
     private static let attemptsPerClaim = 10
+    /// The milliseconds within which a further attempt without a result is not noted, since each costs an entry.
+    private static let seenPrecision: UInt64 = 50
 
     let stream: CollectionValue
     let name: [UInt8]
     var position: GroupPosition
+    let options: CollectionOperation.Options
+    /// Whether an entry that was asked for has found no room.
+    var isCutShort = false
     var edits: [CollectionEdit] = []
     /// The bytes of the name of a new consumer.
     var addedBytes = 0
@@ -54,6 +70,7 @@ private struct GroupEvaluation {
     var handedOut = Members(layout: .timed)
 
     private var records: ItemTree { stream.records }
+    private var isCurrent: Bool { options.contains(.current) }
 
     // MARK: Groups and consumers
 
@@ -79,8 +96,23 @@ private struct GroupEvaluation {
         let key = RecordKey.consumers[name][consumer.name]
         let isNew = records.find(key.bytes) { _ in } == nil
         if isNew { addedBytes += key.bytes.count }
-        if isNew || isServed { put(consumer.now.bigEndianBytes, at: key) }
+        guard isNew || isServed else { return false }
+        put(isCurrent ? ConsumerTimes(seenAt: consumer.now).record : consumer.now.bigEndianBytes, at: key)
         return isNew
+    }
+
+    /// Notes that the consumer has asked for entries, and creates it if need be.
+    /// - Parameter isActive: Whether entries have become pending for it.
+    private mutating func noteAttempt(of consumer: Consumer, isServed: Bool, isActive: Bool) {
+        guard isCurrent else { return _ = isServed && add(consumer, isServed: true) }
+        let key = RecordKey.consumers[name][consumer.name]
+        let old = records.find(key.bytes, ConsumerTimes.init(record:))
+        if let old, !isServed {
+            let isRecent = consumer.now - min(consumer.now, old.seenAt) < Self.seenPrecision
+            guard !isRecent, !options.contains(.isRepeated) else { return }
+        }
+        if old == nil { addedBytes += key.bytes.count }
+        put(ConsumerTimes(seenAt: consumer.now, activeAt: isActive ? consumer.now : old?.activeAt).record, at: key)
     }
 
     mutating func remove(consumer: [UInt8]) -> CollectionAnswer {
@@ -114,27 +146,37 @@ private struct GroupEvaluation {
 
     mutating func deliver(_ count: Int, to consumer: Consumer, awaitsAck: Bool) -> CollectionAnswer {
         guard let first = position.id?.next.map({ stream.items.rank(of: $0.bytes) }), first < stream.count else {
+            noteAttempt(of: consumer, isServed: false, isActive: false)
             return .nothing
         }
-        var unread = Members(layout: .timed, items: stream.items[first..<min(stream.count, first + count)])
-        let entries = unread.takeFirst(count, maxBytes: GroupAction.deliveredBytes)
+        var unread = Members(layout: .timed, items: stream.items[first..<first + min(stream.count - first, count)])
+        let entries = unread.takeFirst(GroupAction.deliveredEntries, maxBytes: GroupAction.deliveredBytes)
+        isCutShort = unread.count > 0
+        guard !isCutShort || !isCurrent else { return .members(entries) }
         let progress = StreamProgress(of: stream)
         let delivery = PendingEntry(consumer: consumer.name, deliveredAt: consumer.now, deliveries: 1)
         entries.forEach { name, _ in
             let id = StreamID(bytes: name)
+            position.entriesRead = progress.entriesRead(with: id, after: position, isCurrent: isCurrent)
             position.id = id
-            position.entriesRead = progress.entriesRead(with: id, after: position.entriesRead)
             if awaitsAck, !PlantedGroupBug.deliveryNotPending.isPlanted { keep(delivery, as: id, over: entry(id)) }
         }
         move(to: position)
-        add(consumer, isServed: true)
+        noteAttempt(of: consumer, isServed: true, isActive: awaitsAck)
         return .members(entries)
     }
 
     /// An entry that the stream no longer has is returned without fields.
     mutating func redeliver(_ count: Int, to consumer: Consumer, after last: StreamID) -> CollectionAnswer {
-        guard let first = last.next else { return .members(handedOut) }
+        guard let first = last.next else {
+            noteAttempt(of: consumer, isServed: false, isActive: false)
+            return .members(handedOut)
+        }
         records.visitIDs(under: .owned[name][consumer.name], from: first) { id, _ in
+            guard handedOut.count < GroupAction.deliveredEntries else {
+                isCutShort = true
+                return false
+            }
             let fields = stream.value(of: id.bytes)
             guard handOut(id, fields: fields ?? []) else { return false }
             if fields != nil, let old = entry(id) {
@@ -147,8 +189,8 @@ private struct GroupEvaluation {
             }
             return handedOut.count < count
         }
-        // A worker that finds nothing must not cost an entry of the log.
-        add(consumer, isServed: handedOut.count > 0)
+        if !isCurrent, handedOut.count == 0 { add(consumer) }
+        noteAttempt(of: consumer, isServed: handedOut.count > 0, isActive: false)
         return .members(handedOut)
     }
 
@@ -158,7 +200,7 @@ private struct GroupEvaluation {
             move(to: position)
         }
         for id in ids { take(id, by: claim) }
-        if handedOut.count > 0 { add(claim.consumer, isServed: true) }
+        noteAttempt(of: claim.consumer, isServed: handedOut.count > 0, isActive: handedOut.count > 0)
         return .members(handedOut)
     }
 
@@ -176,7 +218,7 @@ private struct GroupEvaluation {
             }
             return next == .zero
         }
-        if handedOut.count > 0 { add(claim.consumer, isServed: true) }
+        noteAttempt(of: claim.consumer, isServed: handedOut.count > 0, isActive: handedOut.count > 0)
         return .claimed(handedOut, next: next, deleted: deleted)
     }
 
@@ -204,7 +246,10 @@ private struct GroupEvaluation {
 
     /// Returns false if the answer has no room for the entry.
     private mutating func handOut(_ id: StreamID, fields: [UInt8]) -> Bool {
-        guard handedOut.count == 0 || handedOut.bytes + fields.count <= GroupAction.deliveredBytes else { return false }
+        guard handedOut.count == 0 || handedOut.bytes + fields.count <= GroupAction.deliveredBytes else {
+            isCutShort = true
+            return false
+        }
         (id.bytes + fields).withUnsafeBytes { handedOut.items.append($0) }
         return true
     }

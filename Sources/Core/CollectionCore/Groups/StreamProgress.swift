@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The figures from which Redis 7.0 works out how many entries a group has read, and how many it lags behind.
+/// The figures from which Redis works out how many entries a group has read, and how many it lags behind.
 struct StreamProgress {
     let counts: StreamCounts
     /// The first id, or zero if the stream is empty.
@@ -19,15 +19,19 @@ struct StreamProgress {
     var added: Int { counts.removed &+ length }
 
     /// Returns the number of entries that a group has read once it is given the next one.
-    func entriesRead(with id: StreamID, after earlier: Int?) -> Int? {
-        guard let earlier, !hasGap(from: id) else { return entriesAdded(through: id) }
-        return earlier &+ 1
+    /// - Parameter isCurrent: Whether the entries count that were trimmed before the group came to them.
+    func entriesRead(with id: StreamID, after earlier: GroupPosition, isCurrent: Bool) -> Int? {
+        let last = earlier.id ?? .zero
+        let follows = isCurrent ? last >= firstID && !hasGap(from: last) : !hasGap(from: id)
+        guard let count = earlier.entriesRead, follows else { return entriesAdded(through: id) }
+        return count &+ 1
     }
 
     /// Returns nil if deleted entries hide it.
     func lag(of position: GroupPosition) -> Int? {
-        guard added != 0 else { return 0 }
         let id = position.id ?? .zero
+        guard added != 0, length > 0, id != lastID else { return 0 }
+        guard id >= firstID || hasGap(from: .zero) else { return length }
         return ((hasGap(from: id) ? nil : position.entriesRead) ?? entriesAdded(through: id)).map { added &- $0 }
     }
 

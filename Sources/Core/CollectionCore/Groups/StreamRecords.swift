@@ -7,7 +7,7 @@ struct RecordKey {
     static let counts = RecordKey(bytes: [0])
     /// With a group's name, the key of its `GroupPosition`.
     static let groups = RecordKey(bytes: [1])
-    /// With the names of a group and a consumer, the key of the time at which that was last served.
+    /// With the names of a group and a consumer, the key of its `ConsumerTimes`.
     static let consumers = RecordKey(bytes: [2])
     /// With a group's name and an id, the key of a `PendingEntry`.
     static let pending = RecordKey(bytes: [3])
@@ -48,6 +48,22 @@ struct StreamCounts: FieldList {
     mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
         try coder.field(&removed)
         try coder.field(&maxDeleted)
+    }
+}
+
+/// When a consumer last asked for entries, and when it last got any that it has to acknowledge.
+struct ConsumerTimes {
+    let seenAt: UInt64
+    var activeAt: UInt64?
+
+    var record: [UInt8] { seenAt.bigEndianBytes + (activeAt ?? 0).bigEndianBytes }
+}
+
+extension ConsumerTimes {
+    /// A record from before feature level 8 has one time for both.
+    init(record: Bytes) {
+        let active = Bytes(rebasing: record.suffix(8)).head
+        self.init(seenAt: record.head, activeAt: active == 0 ? nil : active)
     }
 }
 

@@ -35,6 +35,7 @@ package struct StreamReport: Sendable, Equatable {
     package struct Consumer: Sendable, Equatable {
         package var name: [UInt8]
         package var seenAt: UInt64
+        package var activeAt: UInt64?
         package var pendingCount: Int
         package var pending: Members
     }
@@ -103,9 +104,11 @@ extension Evaluation {
         group.pending = self.pending(in: name, filter)
         group.consumers = records.names(under: .consumers[name]).map { consumer in
             filter.consumer = consumer.name
+            let times = consumer.value.withUnsafeBytes(ConsumerTimes.init(record:))
             return StreamReport.Consumer(
                 name: consumer.name,
-                seenAt: consumer.value.withUnsafeBytes { $0.head },
+                seenAt: times.seenAt,
+                activeAt: times.activeAt,
                 pendingCount: records.ranks(under: .owned[name][consumer.name]).count,
                 pending: self.pending(in: name, filter)
             )
@@ -185,5 +188,21 @@ extension StreamReport.Consumer: ByteCodable {
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         try self.init(name: reader.blob(), seenAt: reader.read(), pendingCount: reader.read(), pending: reader.read())
+        activeAt = seenAt
+    }
+}
+
+/// The form of 0.14.0 has one time for each consumer. The others follow under another tag, if any differs.
+extension StreamReport {
+    var hasActiveTimes: Bool { groups.contains { $0.consumers.contains { $0.activeAt != $0.seenAt } } }
+
+    func encodeActiveTimes(into writer: inout ByteWriter) {
+        for consumer in groups.flatMap(\.consumers) { writer.put(consumer.activeAt) }
+    }
+
+    mutating func decodeActiveTimes(from reader: inout ByteReader) throws(DecodingError) {
+        for group in groups.indices {
+            for place in groups[group].consumers.indices { groups[group].consumers[place].activeAt = try reader.read() }
+        }
     }
 }

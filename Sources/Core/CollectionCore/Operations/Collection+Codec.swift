@@ -102,7 +102,9 @@ extension CollectionAnswer: ByteCodable {
         case .id(let id): writer.put(Byte(9), id)
         case .refused(let refusal): writer.put(Byte(10), refusal)
         case .claimed(let entries, let next, let deleted): writer.put(Byte(11), entries, next, deleted)
-        case .report(let report): writer.put(Byte(12), report)
+        case .report(let report):
+            writer.put(Byte(report.hasActiveTimes ? 13 : 12), report)
+            if report.hasActiveTimes { report.encodeActiveTimes(into: &writer) }
         }
     }
 
@@ -120,6 +122,10 @@ extension CollectionAnswer: ByteCodable {
         case 10: self = try .refused(reader.read())
         case 11: self = try .claimed(reader.read(), next: reader.read(), deleted: reader.elements())
         case 12: self = try .report(reader.read())
+        case 13:
+            var report: StreamReport = try reader.read()
+            try report.decodeActiveTimes(from: &reader)
+            self = .report(report)
         case let tag: throw .unknownTag(what: "collection answer", value: UInt64(tag))
         }
     }

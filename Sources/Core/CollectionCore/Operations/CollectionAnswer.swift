@@ -79,6 +79,8 @@ package struct CollectionLimits: Sendable {
     static let smallBytes = 16 << 10
     static let pageMembers = 10_000
     static let pageBytes = 1 << 20
+    /// The lower bits of a cursor that no page needs. Without them it has 14 digits, which Lua's `tostring` keeps.
+    package static let spareCursorBits: UInt64 = 6
     /// The most members that one entry of the log names or draws, so that it does not hold up its loop.
     package static let handledMembers = 8_192
     /// The number of pushed elements that count as one of those, because they need no search.

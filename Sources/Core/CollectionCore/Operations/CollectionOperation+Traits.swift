@@ -111,9 +111,17 @@ extension CollectionOperation {
         }
     }
 
+    /// Whether it hands out a group's entries, of which one operation may be able to take only some.
+    package var isGroupRead: Bool {
+        switch action {
+        case .group(_, .deliver), .group(_, .redeliver), .group(_, .claim): options.contains(.current)
+        default: false
+        }
+    }
+
     /// Returns an operation that changes the same and has a short answer, or nil if this one has.
     package func withShortAnswer(than answer: CollectionAnswer) -> CollectionOperation? {
-        if isOfGroups { return returnsMembers ? Self(type, action, options: .quiet) : nil }
+        if isOfGroups { return returnsMembers ? Self(type, action, options: options.union(.quiet)) : nil }
         guard case .members(let members) = answer else { return nil }
         if case .remove(let selection, _) = action { return Self(type, .remove(selection, returnsMembers: false)) }
         // Only a sample of all members is that large.

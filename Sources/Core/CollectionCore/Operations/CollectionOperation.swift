@@ -61,6 +61,10 @@ package struct CollectionOperation: Sendable, Equatable {
         package static let countsRemovals = Options(rawValue: 2)
         /// Its answer is `done`, because the client has had the real one from a draft.
         package static let quiet = Options(rawValue: 4)
+        /// It does what Redis does from 7.2 on, and needs feature level 8. Logs have operations without it.
+        package static let current = Options(rawValue: 8)
+        /// It is a waiting consumer's further attempt, which changes nothing if it finds nothing.
+        package static let isRepeated = Options(rawValue: 16)
     }
 
     package let type: CollectionType

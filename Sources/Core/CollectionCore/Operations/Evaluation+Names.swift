@@ -93,15 +93,15 @@ extension Evaluation {
         let items = value.named.items
         var left = value.isSmall ? .max : max(1, min(count, CollectionLimits.pageMembers))
         var room = CollectionLimits.pageBytes
-        var last = cursor
+        var last = cursor >> CollectionLimits.spareCursorBits
         var next: UInt64 = 0
         var steps = 0
         items[items.rank(of: (cursor << 12).bigEndianBytes)..<items.count].visit { item in
-            guard left > 0 && room > 0 || item.head >> 12 == last else {
+            guard left > 0 && room > 0 || item.head >> (12 + CollectionLimits.spareCursorBits) == last else {
                 next = item.head >> 12
                 return false
             }
-            last = item.head >> 12
+            last = item.head >> (12 + CollectionLimits.spareCursorBits)
             left -= 1
             room -= item.count
             steps += Layout.hashed.split(item).name.count * (pattern?.bytes.count ?? 0)

@@ -12,6 +12,7 @@ extension CollectionOperation {
             guard isValid else { throw .invalid }
             guard value?.type ?? type == type else { throw .wrongType }
             var evaluation = Evaluation(value: value ?? CollectionValue(type), limits: limits)
+            evaluation.options = isWrite ? options : options.union(.current)
             var answer = try evaluation.answer(action)
             if options.contains(.countsRemovals), type == .stream { evaluation.countRemovals() }
             if options.contains(.quiet) { answer = .done }
@@ -49,9 +50,12 @@ extension CollectionOperation {
 struct Evaluation {
     /// The most bytes that an item has beyond its member.
     private static let itemOverhead = 16
+    /// The most members of a sorted set that Redis keeps as a list.
+    private static let walkedMembers: Int = 128
 
     let value: CollectionValue
     let limits: CollectionLimits
+    var options: CollectionOperation.Options = []
     var edits: [CollectionEdit] = []
     /// An upper bound on the bytes that the edits add.
     var growth = 0
@@ -140,7 +144,33 @@ struct Evaluation {
         case .keys(let start, let end): return (rank(of: start), rank(of: end))
         case .names(let start, let end):
             let score = value.items.withItem(at: 0) { Score(bytes: $0).bytes }
+            if options.contains(.current), value.items.withItem(at: count - 1, { Score(bytes: $0).bytes }) != score {
+                return ends(ofNames: (start, end), isReversed: selection.isReversed)
+            }
             return (rank(of: start, after: score), rank(of: end, after: score))
         }
+    }
+
+    /// Where the scores differ, Redis compares the names as if they were in order all the same. It walks through a
+    /// small set, and searches a large one.
+    private func ends(ofNames bounds: (start: [UInt8]?, end: [UInt8]?), isReversed: Bool) -> (start: Int, end: Int) {
+        let count = value.count
+        func isBefore(_ bound: [UInt8]?, _ rank: Int) -> Bool {
+            bound.map { bound in value.items.withItem(at: rank) { $0.dropFirst(8).lexicographicallyPrecedes(bound) } }
+                ?? true
+        }
+        guard !isBefore(bounds.start, count - 1), isBefore(bounds.end, 0) else { return (0, 0) }
+        guard count <= Self.walkedMembers else {
+            return (
+                partitionPoint(to: count) { isBefore(bounds.start, $0) },
+                partitionPoint(to: count) { isBefore(bounds.end, $0) }
+            )
+        }
+        guard isReversed else {
+            let start = (0..<count).first { !isBefore(bounds.start, $0) } ?? count
+            return (start, (start..<count).first { !isBefore(bounds.end, $0) } ?? count)
+        }
+        let end = ((0..<count).last { isBefore(bounds.end, $0) } ?? -1) + 1
+        return (((0..<end).last { isBefore(bounds.start, $0) } ?? -1) + 1, end)
     }
 }

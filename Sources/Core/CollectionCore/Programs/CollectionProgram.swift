@@ -18,6 +18,7 @@ package struct ProgramProgress: Sendable {
         case combining(Combination, Combination.Lookups)
         case drawing(Draw, place: Int)
         case searching(NearbySearch)
+        case reading(GroupRead)
     }
 
     var stage: Stage?
@@ -31,12 +32,13 @@ package struct ProgramProgress: Sendable {
         case .combining(_, let lookups): lookups.result.bytes
         case .drawing(let draw, _): draw.bytes
         case .searching(let search): search.bytes
+        case .reading(let read): read.bytes
         case nil: 0
         }
     }
 }
 
-/// A command as operations on its keys. One that is refused has changed nothing.
+/// A command as operations on its keys. One that is refused has changed nothing, unless it `readsGroups`.
 package enum CollectionProgram: Sendable, Equatable {
     /// One operation for each key.
     case each([CollectionOperation])
@@ -58,6 +60,9 @@ package enum CollectionProgram: Sendable, Equatable {
         case .search: 1..<count
         }
     }
+
+    /// Whether a limit may refuse it after some of its parts, so that its changes have to be dropped.
+    package var readsGroups: Bool { if case .each(let operations) = self { operations[0].isGroupRead } else { false } }
 
     /// Returns one answer, or for the first two cases one for each key that was used.
     package func run(on keys: inout some CollectionKeys, limits: CollectionLimits = CollectionLimits())
@@ -88,6 +93,7 @@ package enum CollectionProgram: Sendable, Equatable {
             if let answer = search.advance(on: &keys, limits: limits) { return [answer] }
             progress.stage = .searching(search)
             return []
+        case .reading(let read): return try keys.go(on: read, &progress, limits: limits)
         }
     }
 
@@ -103,6 +109,7 @@ package enum CollectionProgram: Sendable, Equatable {
                 let answer = keys.perform(.init(.stream, .group(name, .pending(PendingFilter(count: 0)))), at: place)
                 if case .refused = answer { return Array(repeating: .nothing, count: place) + [answer] }
             }
+            guard !readsGroups else { return try keys.go(on: GroupRead(operations), &progress, limits: limits) }
             return try operations.indices.map { place throws(CollectionRefusal) in
                 try keys.ask(operations[place], at: place)
             }
@@ -129,6 +136,19 @@ extension CollectionKeys {
         let answer = perform(operation, at: place)
         if case .refused(let refusal) = answer { throw refusal }
         return answer
+    }
+
+    fileprivate mutating func go(
+        on read: consuming GroupRead,
+        _ progress: inout ProgramProgress,
+        limits: CollectionLimits
+    )
+        throws(CollectionRefusal) -> [CollectionAnswer]
+    {
+        try read.advance(on: &self, limits: limits)
+        guard !read.isDone else { return read.answers }
+        progress.stage = .reading(read)
+        return []
     }
 
     /// Carries out a pop or a sample, in several operations if it is too large for one.

@@ -5,7 +5,7 @@ import SynclinePrimitives
 package protocol Surroundings: Sendable, Equatable {
     /// Returns the same around another place.
     func moved(to center: Score) -> any Surroundings
-    /// Ranges of scores that do not overlap, and that have all its places.
+    /// Ranges of scores that do not overlap, and that have all its places, in the order of an unsorted answer.
     var ranges: [Selection] { get }
     /// Returns the distance from the center, or nil for a place outside.
     func distance(to place: Score) -> Double?
@@ -31,10 +31,13 @@ package struct NearbySearch: Sendable, Equatable {
     /// The member that is the center, if the surroundings have none yet.
     package var center: [UInt8]?
     package var goal = Goal.members
+    package var isSorted = true
     package var isFarthestFirst = false
     package var limit = Int.max
     /// Whether any members will do for the limit, and not only the nearest or farthest.
     package var takesAny = false
+    /// Whether it comes from `GEORADIUS` or its kin, whose keyspace event has another name.
+    package var isByRadiusCommand = false
 
     /// The members that are yet to be looked at, and those that were found, by their distances.
     private var candidates: [Members] = []
@@ -59,7 +62,7 @@ package struct NearbySearch: Sendable, Equatable {
                 candidates.append(members)
             }
         }
-        if keys.isTrial { candidates = [] }
+        candidates = keys.isTrial ? [] : candidates.reversed()
     }
 
     /// Returns nil while there is more to do.
@@ -94,7 +97,9 @@ package struct NearbySearch: Sendable, Equatable {
         else {
             return
         }
-        found.replace(distance.bytes + place.bytes + name, isPrefix: false, rest: [])
+        let item = distance.bytes + place.bytes + name
+        guard isSorted else { return item.withUnsafeBytes { found.append($0) } }
+        found.replace(item, isPrefix: false, rest: [])
         if found.count > limit { found.remove(isFarthestFirst ? 0..<1 : limit..<limit + 1) }
     }
 }

@@ -36,6 +36,8 @@ package enum CollectionEdit: Sendable, Equatable {
 
     static func remove(_ ranks: Range<Int>) -> CollectionEdit { .splice(ranks, ItemTree()) }
 
+    package var removesRanks: Bool { if case .splice(let ranks, _) = self { !ranks.isEmpty } else { false } }
+
     package var bytes: Int {
         switch self {
         case .put(let member): member.name.count + member.value.count

@@ -17,6 +17,8 @@ package enum ClusterCommand: Sendable, Equatable {
     case configure([ClusterSetting])
     /// The leader turns this into `begin`, in which the nodes that it names are down.
     case finishUpgrade(without: [NodeID])
+    /// It needs feature level 8.
+    case chooseKeyEvents(UInt64)
 
     // The system shard's leader proposes these on its own account.
 
@@ -82,6 +84,7 @@ extension ClusterCommand: ByteCodable {
         case .setZone(let node, let zone): writer.put(Byte(15), node, zone)
         case .placeSlots(let places): writer.put(Byte(16), places)
         case .chooseKeyShards(let count): writer.put(Byte(17), count)
+        case .chooseKeyEvents(let kinds): writer.put(Byte(18), kinds)
         }
     }
 
@@ -110,6 +113,7 @@ extension ClusterCommand: ByteCodable {
         case 15: self = try .setZone(reader.read(), reader.read())
         case 16: self = try .placeSlots(reader.list(limit: PlacementLimits.shards, "slots"))
         case 17: self = try .chooseKeyShards(reader.read())
+        case 18: self = try .chooseKeyEvents(reader.read())
         case let tag: throw .unknownTag(what: "cluster command", value: UInt64(tag))
         }
     }

@@ -15,6 +15,8 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     package static let zoneLevel: UInt64 = 4
     /// The feature level from which on keys can move between shards and leases can be short.
     package static let pieceLevel: UInt64 = 7
+    /// The feature level from which on the map has the choice of keyspace events.
+    private static let eventLevel: UInt64 = 8
     /// The feature level from which on no member runs 0.14.0, so that the shards can take the newest rules.
     package static let newestLevel: UInt64 = 8
 
@@ -34,6 +36,8 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     package internal(set) var layout: KeyLayout
     /// The number of shards that are to have the keys, by the operator's or the cluster's choice. With 0 they stay.
     package private(set) var keyGoal = 0
+    /// The kinds of keyspace events that somebody has chosen, as bits that only the services know.
+    package internal(set) var keyEvents: UInt64?
 
     /// Makes the map of feature level 1.
     package init(
@@ -67,6 +71,9 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     package var isFormed: Bool { level >= Self.growingLevel }
 
     package var isUpgraded: Bool { level >= Self.newestLevel }
+
+    /// Whether it has the level of 0.14.0, which some member may still run.
+    package var isAtPreviousLevel: Bool { level == Self.pieceLevel }
 
     package subscript(option: ClusterOption) -> UInt64 {
         get { option.rawValue < options.count ? options[Int(option.rawValue)] : option.initial }
@@ -167,6 +174,7 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
         } else if layout.places.count != shards.count {
             layout = KeyLayout(slots: shards.count)
         }
+        if level >= Self.eventLevel { try coder.field(&keyEvents) }
         try coder.require(isValid, "cluster map")
     }
 }

@@ -99,6 +99,9 @@ private struct MapEdit {
         case .chooseKeyShards(let count):
             guard map.level >= ClusterMap.pieceLevel, map[.keyShards] == 0, count <= map.shards.count else { return }
             map.aimKeys(at: Int(count))
+        case .chooseKeyEvents(let kinds):
+            guard map.isUpgraded else { throw Refusal(.upgradeFirst, "the cluster has not finished its upgrade") }
+            map.keyEvents = kinds
         }
     }
 

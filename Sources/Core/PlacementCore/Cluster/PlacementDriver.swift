@@ -235,7 +235,7 @@ package struct PlacementDriver: Sendable {
             guard let reason = unfitness(of: target, now) ?? lack else { return nil }
             return .refused(.conflict, reason: "\(node.name) takes no copies because \(reason); choose another node")
         case .finishUpgrade(let without): return vetUpgrade(&command, without: without, map, now)
-        case .leave, .cancelLeave, .configure: break
+        case .leave, .cancelLeave, .configure, .chooseKeyEvents: break
         case .begin, .register, .setState, .place, .settle, .forget, .raise, .setZone, .placeSlots, .chooseKeyShards:
             return .refused(.invalid, reason: "only the placement driver may propose this change")
         }

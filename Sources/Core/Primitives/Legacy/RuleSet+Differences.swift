@@ -70,4 +70,6 @@ extension RuleSet {
     package var marksRepetitions: Bool { self >= .release15 }
     /// Before, a delay used up the time for which a suspect waits to run alone.
     package var renewsPatienceAfterDelay: Bool { self >= .release15 }
+    /// Before, a key whose fence was forgotten took a write whose lock had been checked long ago.
+    package var countsForgottenFences: Bool { self >= .release15 }
 }

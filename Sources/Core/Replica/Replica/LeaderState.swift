@@ -77,7 +77,7 @@ package struct LeaderState: Sendable {
         isLeading = true
         if !keepsOldTime { timekeeper.lead(state.locks, term: term, now: now) }
         queueTimekeeper.lead(state.queues, term: term, now: now)
-        home.lead(term: term.rawValue)
+        home.lead(term: term.rawValue, lastChange: state.logPosition?.lastChange)
         resolver.lead(state.cache.transactions, now: now)
         cacheTimekeeper.lead(state.cache.view, now: now)
         detector = CrossShardDetector()

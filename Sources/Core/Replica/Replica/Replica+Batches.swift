@@ -28,11 +28,18 @@ extension Replica {
         leadership.home.scan(slot, from: cursor, count: count, in: database, only: type, homeContext(now))
     }
 
-    package mutating func count(forBatchIn database: CacheDatabase, now: Instant) -> Int? {
-        leadership.home.count(in: database, homeContext(now))
+    package mutating func count(forBatchIn database: CacheDatabase, now: Instant) -> KeyFigures? {
+        guard let count = leadership.home.count(in: database, homeContext(now)) else { return nil }
+        var figures = KeyFigures(state.cache.store.figures(of: database), stamp: clock.stamp(at: now))
+        figures.count = UInt64(count)
+        return figures
     }
 
     package mutating func uncommittedKeyCount() -> Int { leadership.home.uncommittedKeyCount() }
+
+    package mutating func batchWantsEvents() -> Bool { leadership.home.hasFeeds() }
+
+    package mutating func dateOfBatch(now: Instant) -> UInt64 { clock.stamp(at: now) &+ state.cache.dateOrigin }
 
     package mutating func versionOfBatch(now: Instant) -> CacheVersion { leadership.home.nextVersion(homeContext(now)) }
 

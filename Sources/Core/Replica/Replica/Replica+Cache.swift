@@ -12,6 +12,7 @@ extension Replica {
             transactions: state.cache.transactions,
             now: now,
             stamp: clock.stamp(at: now),
+            dateOrigin: state.cache.dateOrigin,
             maxBytes: configuration.maxCacheBytes,
             room: storeRoom,
             awaitsDisk: awaitsDiskUntil != nil,
@@ -55,6 +56,7 @@ extension Replica {
                 case .done: return
                 }
             }
+            if case .subscribe = request, let position = state.logPosition { leadership.home.note(position) }
             if case .batch(let batch) = request, !isNew(batch, from: from) { return emitHome(now, &effects) }
             leadership.home.receive(from, request, homeContext(now), into: &leadership.homeEffects)
         case .filled(let key, let number, let current):
@@ -142,6 +144,16 @@ extension Replica {
         let resumed = exchange(&leadership.homeEffects.resumed, with: [])
         leadership.homeEffects.removeAll()
         for (from, request) in resumed { cache(.request(from: from, leadership.home.epoch, request), now, &effects) }
+    }
+
+    /// A successor has the whole log, and may begin once the subscribers have heard of all changes in it.
+    mutating func finishFeeds(_ now: Instant, _ effects: inout ReplicaEffects) {
+        if isLeading, state.logPosition != nil, raft.reluctance <= .asked {
+            let applied = state.applied == raft.lastIndex ? state.applied.rawValue : nil
+            guard leadership.home.endFeeds(at: applied, into: &leadership.homeEffects) else { return }
+            emitHome(now, &effects)
+        }
+        drive(.successorMayBegin, now, &effects)
     }
 
     /// At the end of a turn.

@@ -102,6 +102,8 @@ extension Replica {
             let reason = "too many bytes published to \(publish.queue) wait to be committed"
             return refuse(routed, to: from, reason, &effects)
         }
+        // The router asks again in a moment, and sends the earlier publish again if that was lost.
+        guard !overtakes(routed) else { return reply(.notLeader(hint: nil), routed.id, to: from, &effects) }
         let envelope = CommandEnvelope(
             stamp: clock.stamp(at: now),
             request: routed.id,
@@ -114,6 +116,13 @@ extension Replica {
         case .notLeader(let hint): reply(.notLeader(hint: hint), routed.id, to: from, &effects)
         case .busy: refuse(routed, to: from, Self.crowded, &effects)
         }
+    }
+
+    /// It is mutating only so that the replica is not copied.
+    private mutating func overtakes(_ routed: RoutedRequest) -> Bool {
+        guard let number = routed.follows, !PlantedPublishBug.publishOvertakes.isPlanted else { return false }
+        let earlier = RequestID(origin: routed.id.origin, number: number)
+        return !leadership.callers.contains(earlier) && state.requests.lookup(earlier) == .new
     }
 
     private static let maxScratch = 64 << 10
@@ -323,4 +332,9 @@ extension Replica {
     mutating func reply(_ reply: RoutedReply, _ id: RequestID, to node: NodeID, _ effects: inout ReplicaEffects) {
         effects.replies.append(ReplyEnvelope(to: node, id: id, reply: reply))
     }
+}
+
+private enum PlantedPublishBug: String, Plantable {
+    /// A leader takes a publish although the one before it was lost on its way.
+    case publishOvertakes
 }

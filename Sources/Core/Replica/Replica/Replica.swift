@@ -75,6 +75,7 @@ package struct Replica: Sendable {
         let base = recovered.snapshot?.index ?? .zero
         guard state.applied == base else { throw .invalidValue(what: "snapshot position") }
         raft = Raft(configuration: configuration.raft, recovered: recovered, seed: seed, now: now)
+        raft.holdsSuccessors = true
     }
 
     /// Must be called before the first step, if the log may lack what this replica has confirmed.
@@ -153,6 +154,7 @@ package struct Replica: Sendable {
         case .cluster(let input): cluster(input, now, &effects)
         case .paused: wakeFromPause(now, &effects)
         }
+        if raft.isSuccessorWaiting, halted == nil { finishFeeds(now, &effects) }
     }
 
     private mutating func wakeFromPause(_ now: Instant, _ effects: inout ReplicaEffects) {

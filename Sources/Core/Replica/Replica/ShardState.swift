@@ -29,6 +29,8 @@ package struct ShardState: Sendable {
     /// The latest stamp applied, in milliseconds of cluster time. Never falls.
     package private(set) var stamp: UInt64 = 0
     package private(set) var applied: LogIndex = .zero
+    /// No later entry has changed a key. Only the feeds of changes read it, so replicas may differ.
+    private var lastCacheChange = LogIndex.zero
     private var history: UInt64 = 0
     #if PLANTED_BUGS
         private var plantedBug: PlantedClusterBug?
@@ -49,6 +51,11 @@ package struct ShardState: Sendable {
         queues.rules = rules
         cache.follow(rules)
         if rules.reusesLowestSlots { locks.reuseLowestSlotsFirst() }
+    }
+
+    /// It is nil while a node may not understand it.
+    var logPosition: LogPosition? {
+        rules >= .newest ? LogPosition(applied: applied.rawValue, lastChange: lastCacheChange.rawValue) : nil
     }
 
     /// A hash of everything applied so far; equal on all replicas at the same index.
@@ -125,8 +132,11 @@ package struct ShardState: Sendable {
         case .cache(.join(let member)) where !cluster.admits(member.node):
             // The node was removed while it asked for a lease.
             effects.cache.responses.append((entry.index.rawValue, .done))
-        case .cache(.sets(let sets)): apply(sets, envelope, entry.index, &effects.cache)
+        case .cache(.sets(let sets)):
+            lastCacheChange = entry.index
+            apply(sets, envelope, entry.index, &effects.cache)
         case .cache(let command):
+            if !command.isOfMembers { lastCacheChange = entry.index }
             if case .effects(let sets) = command { remember(sets, envelope) }
             let response = cache.apply(command, index: entry.index, stamp: stamp, into: &effects.cache)
             effects.cache.responses.append((entry.index.rawValue, response))
@@ -192,6 +202,7 @@ package struct ShardState: Sendable {
 
     private mutating func note(_ entry: ClockEntry, after before: UInt64) {
         calendar.note(date: entry.date, at: stamp)
+        cache.dateOrigin = calendar.origin
         isDateAgreed = entry.isAgreed
         queues.pause(for: min(entry.pause, stamp - before), at: stamp)
         if exchange(&isJustRestored, with: false) {
@@ -233,6 +244,7 @@ package struct ShardState: Sendable {
         invariant(point.index > applied, "a restore moves the log forwards")
         let lastToken = applied.rawValue + locks.tokenOffset
         applied = point.index
+        lastCacheChange = applied
         locks = LockState(limits: locks.limits)
         let context = ApplyContext(index: point.index, term: point.term, stamp: stamp, request: .internal)
         raise(to: .newest, context)
@@ -303,6 +315,7 @@ extension ShardState {
         if !cache.transactions.isUnused { writer.put(cache.transactions) }
         cache.encodeHistory(into: &writer)
         writer.put(cache.naming, cache.store.floor, cache.leaseChoices)
+        if let losses = cache.fenceLosses { writer.put(losses) }
         cache.encodeSlots(into: &writer)
     }
 
@@ -325,6 +338,7 @@ extension ShardState {
         }
         stamp = try reader.varint()
         applied = LogIndex(try reader.varint())
+        lastCacheChange = applied
         history = try reader.u64()
         requests = try RequestTable(decoding: &reader)
         locks = try LockState(decoding: &reader, limits: limits.locks)
@@ -353,9 +367,11 @@ extension ShardState {
         if rules.movesSlots {
             try cache.decodeFloor(&reader)
             cache.leaseChoices = try reader.read()
+            if rules.countsForgottenFences { cache.fenceLosses = try reader.varint() }
             try cache.decodeSlots(&reader)
         }
         followRules()
+        cache.dateOrigin = calendar.origin
         #if PLANTED_BUGS
             plantedBug = limits.plantedBug
             cache.plantedTransactionBug = limits.plantedTransactionBug

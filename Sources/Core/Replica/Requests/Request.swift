@@ -170,6 +170,9 @@ package struct RoutedRequest: Sendable, Equatable {
     /// holds the floor back, and must not keep all later answers with it.
     package var acknowledged: [UInt64]
     package let request: Request
+    /// The number of an unanswered publish to the same queue, which must be in the log first. It needs feature level 8,
+    /// and travels behind the rest.
+    package var follows: UInt64?
     /// Of a change that came from another node.
     let encoded: EncodedCommand
 

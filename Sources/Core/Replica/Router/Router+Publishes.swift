@@ -216,3 +216,18 @@ extension Router {
         shards[index].gathering.splitRuns[caller] = run
     }
 }
+
+extension Router.Shard {
+    /// Returns the latest earlier publish to the same queue that has no answer.
+    func publish(before later: Router.Pending) -> UInt64? {
+        // Answers mostly come in order, so that all before an answered one are answered too.
+        guard let previous = later.follows, previous >= floor else { return nil }
+        guard pending[previous] == nil, case .queue(.publish(let own)) = later.request else { return previous }
+        var found: UInt64?
+        for (earlier, request) in pending {
+            guard earlier < previous else { break }
+            if case .queue(.publish(let other)) = request.request, other.queue == own.queue { found = earlier }
+        }
+        return found
+    }
+}

@@ -53,8 +53,8 @@ package struct RouterEffects: Sendable {
 
 /// Takes a node's requests to the leaders of their shards and brings back each answer exactly once. Retries carry the
 /// same `RequestID`, so they are harmless. One shard's requests are sent in the order in which they were submitted,
-/// also to the next leader; only one that was lost on the way, and is sent again because no answer came, may arrive
-/// after later ones.
+/// also to the next leader. One that was lost on the way may arrive after later ones, so a publish names the one that
+/// it follows.
 package struct Router: Sendable {
     struct Pending: Sendable {
         var caller: CallerToken
@@ -74,6 +74,8 @@ package struct Router: Sendable {
         /// Times it was sent on by a hint; a few are followed at once, then hints are taken with a pause.
         var hops = 0
         var lastReason: String?
+        /// The previous publish to its queue that had no answer.
+        var follows: UInt64?
 
         init(_ caller: CallerToken, _ request: Request, deadline: Instant?) {
             self.caller = caller
@@ -105,12 +107,16 @@ package struct Router: Sendable {
         /// Before this nothing is to be sent again and nobody's time is up, as long as there is a leader.
         var nextCheck = Instant.distantFuture
         var gathering = Gathering()
+        /// The latest publish without an answer to each queue.
+        var lastPublishes = LookupTable<Name, UInt64>()
     }
 
     /// Numbers from here on are those of reads and renewals.
     private static let firstRead: UInt64 = 1 << 60
 
     package let configuration: RouterConfiguration
+    /// Whether every leader can read which publish another follows.
+    package var ordersPublishes = false
     var shards: [Shard]
     /// Queues whose publishes are to be sent at the end of the turn, with the positions of their shards.
     var gathered: [(shard: Int, queue: Name)] = []
@@ -185,6 +191,9 @@ package struct Router: Sendable {
         let number = isMutation ? shards[index].nextNumber : shards[index].nextRead
         if isMutation { shards[index].nextNumber += 1 } else { shards[index].nextRead += 1 }
         var pending = pending
+        if case .queue(.publish(let publish)) = pending.request {
+            pending.follows = exchange(&shards[index].lastPublishes[publish.queue], with: number)
+        }
         if let deadline = pending.deadline { shards[index].nextCheck = min(shards[index].nextCheck, deadline) }
         if shards[index].parked == 0, let target = shards[index].leader {
             emit(number, &pending, to: target, shardIndex: index, now, &effects)
@@ -334,18 +343,15 @@ package struct Router: Sendable {
         pending.resendAt = now + interval
         shards[shardIndex].nextCheck = min(shards[shardIndex].nextCheck, pending.resendAt)
         let acknowledged = pending.request.isMutation ? acknowledgements(shardIndex, carrier: number) : []
-        effects.send.append(
-            (
-                target,
-                RoutedRequest(
-                    shard: ShardID(UInt16(shardIndex)),
-                    id: RequestID(origin: configuration.origin, number: number),
-                    acknowledgedBelow: shards[shardIndex].floor,
-                    acknowledged: acknowledged,
-                    request: pending.request
-                )
-            )
+        var routed = RoutedRequest(
+            shard: ShardID(UInt16(shardIndex)),
+            id: RequestID(origin: configuration.origin, number: number),
+            acknowledgedBelow: shards[shardIndex].floor,
+            acknowledged: acknowledged,
+            request: pending.request
         )
+        if ordersPublishes, pending.follows != nil { routed.follows = shards[shardIndex].publish(before: pending) }
+        effects.send.append((target, routed))
     }
 
     private mutating func acknowledgements(_ index: Int, carrier: UInt64) -> [UInt64] {
@@ -430,6 +436,9 @@ package struct Router: Sendable {
     ) {
         if pending.target == nil { shards[index].parked -= 1 }
         shards[index].pending[number] = nil
+        if case .queue(.publish(let publish)) = pending.request, shards[index].lastPublishes[publish.queue] == number {
+            shards[index].lastPublishes[publish.queue] = shards[index].publish(before: pending)
+        }
         if !shards[index].unacknowledged.isEmpty {
             shards[index].unacknowledged.removeAll { $0.carrier == number }
         }
@@ -468,25 +477,6 @@ package struct Router: Sendable {
                 shards[index].leader == nil ? "no leader is known" : "the shard's leader did not answer in time"
             let response = Response.unavailable(isUnknown ? .unknown : .notDone, reason: pending.lastReason ?? silence)
             finish(index, number, pending, response, now, &effects)
-        }
-    }
-}
-
-extension Request {
-    /// A wait may last as long as its caller said, and then the usual time for the answer to arrive.
-    func deadline(from now: Instant, timeout: Interval) -> Instant? {
-        let wait: Wait
-        switch self {
-        case .lock(.acquire(let acquire)): wait = acquire.wait
-        case .lock(.convert(let convert)): wait = convert.wait
-        case .queue(.receive(let receive)) where receive.waitMilliseconds > 0:
-            wait = .milliseconds(receive.waitMilliseconds)
-        default: wait = .none
-        }
-        switch wait {
-        case .none: return now + timeout
-        case .milliseconds(let length): return now + .milliseconds(length) + timeout
-        case .forever: return nil
         }
     }
 }

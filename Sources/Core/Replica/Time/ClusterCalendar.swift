@@ -28,6 +28,9 @@ package struct ClusterCalendar: ByteCodable, Sendable, Equatable {
 
     package var isEmpty: Bool { marks.isEmpty }
 
+    /// The date at which cluster time stood at zero, going by the last mark.
+    var origin: UInt64 { marks.last.map { $0.date &- $0.stamp } ?? 0 }
+
     /// In milliseconds since 1970; nil when there is no mark yet.
     package func date(of stamp: UInt64) -> UInt64? {
         guard stamp < Self.bound else { return nil }

@@ -128,7 +128,7 @@ enum CacheOperations {
         }
         // Clients may keep the value, but they must ask about their copy each time.
         var fields = [read.version.entityTag, ("Cache-Control", "no-cache"), ("Syncline-State", read.state.letter)]
-        if let remaining = read.remaining { fields.append(("Syncline-TTL-Ms", String(remaining))) }
+        if let remaining = read.timeToLive { fields.append(("Syncline-TTL-Ms", String(remaining))) }
         return .fields(fields, try given.preconditions.isUnchanged(read.version) ? .bytes(304, []) : .bytes(200, value))
     }
 }

@@ -61,7 +61,7 @@ extension RESPConnectionHandler {
         case .client: return try client(command)
         case .monitor: return try openPushes().beginMonitor(on: socket.eventLoop).map { .status("OK") }
         case .command: try writer.describe(table, askedBy: command)
-        case .config: try server.config(command, into: &writer)
+        case .config: return try server.config(command, into: &writer)
         case .slowLog: try server.slowLog(command, into: &writer)
         case .nodes: Roster.view.write(services.node(as: caller.accessContext).roster(), &writer)
         case .cluster: return try server.cluster(command).map(LateReply.text)

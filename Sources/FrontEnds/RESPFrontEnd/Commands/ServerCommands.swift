@@ -23,17 +23,22 @@ struct ServerCommands {
     let channel: any Channel
 
     /// Returns what `redis-benchmark` and client libraries ask before they begin.
-    func config(_ command: RESPCommand, into writer: inout RESPWriter) throws(RedisError) {
+    func config(_ command: RESPCommand, into writer: inout RESPWriter) throws -> EventLoopFuture<LateReply>? {
+        let events = KeyEventSetting(services: services, caller: caller, cache: cache, loop: channel.eventLoop)
         guard command.text(1).uppercased() == "GET" else {
-            try setConfig(command)
-            return writer.simple("OK")
+            guard command.count == 4, command.text(2).lowercased() == KeyEventSetting.name else {
+                throw RedisError("CONFIG supports only GET; settings are given at start-up (syncline config docs)")
+            }
+            if let chosen = try events.choose(command.text(3)) { return chosen }
+            writer.simple("OK")
+            return nil
         }
         let configuration = services.configuration
         let known: [(String, String)] = [
             ("appendfsync", "always"), ("appendonly", "yes"), ("databases", String(CacheDatabase.count)),
             ("maxclients", String(configuration.maximumClients)),
             ("maxmemory", String(configuration.store.bytes)), ("maxmemory-policy", configuration.store.policy.rawValue),
-            (Self.eventSetting, cache?.lackOfKeyEvents == nil ? "KEA" : ""),
+            (KeyEventSetting.name, events.text),
             ("proto-max-bulk-len", String(CacheLimits.valueBytes)), ("save", ""),
             ("slowlog-log-slower-than", String(configuration.slowLog.threshold.nanoseconds / 1_000)),
             ("slowlog-max-len", String(configuration.slowLog.capacity)),
@@ -43,20 +48,7 @@ struct ServerCommands {
         let found = known.filter { pair in wanted.contains { $0.matches(Array(pair.0.utf8)) } }
         writer.map(found.count)
         for pair in found { writer.pair(pair.0, pair.1) }
-    }
-
-    private static let eventSetting = "notify-keyspace-events"
-
-    /// Events cost nothing without a subscriber, so all are always on, and a program may ask for any of them.
-    private func setConfig(_ command: RESPCommand) throws(RedisError) {
-        guard command.count == 4, command.text(2).lowercased() == Self.eventSetting else {
-            throw RedisError("CONFIG supports only GET; settings are given at start-up (syncline config docs)")
-        }
-        let failure = "CONFIG SET failed (possibly related to argument '\(Self.eventSetting)') - "
-        if let lack = cache?.lackOfKeyEvents { throw RedisError(failure + lack.line) }
-        guard command.text(3).allSatisfy("KEAg$lshzxetd".contains) else {
-            throw RedisError(failure + "Invalid event class character. Use 'Ag$lshzxetdKE'; Syncline lacks m and n.")
-        }
+        return nil
     }
 
     /// Redis' cluster clients learn that there is nothing to redirect: any node serves any request.

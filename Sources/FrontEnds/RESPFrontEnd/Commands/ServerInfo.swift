@@ -45,16 +45,15 @@ enum ServerInfo {
     /// - Parameter keys: The cluster's keys in each database, or nil where they were not counted.
     /// - Parameter status: Nil leaves out what only the loops can tell.
     static func info(_ wanted: [String], _ facts: Facts, _ status: NodeStatus?, keys: [KeyFigures?]) -> String {
-        var sections: [(String, [(String, String)])] = [
+        let sections: [(String, [(String, String)])] = [
             ("Server", server(facts, status)), ("Clients", clients(facts)), ("Memory", memory(facts.services)),
             ("Persistence", [("loading", "0"), ("aof_enabled", "1")]),
             ("Stats", status == nil ? [] : stats(facts)),
             ("Replication", replication(facts, status)),
             ("CPU", processor()),
             ("Commandstats", commands(facts.services.figures)),
-            ("Cluster", status.map(cluster) ?? [("cluster_enabled", "0")]),
+            ("Cluster", status.map(cluster) ?? [("cluster_enabled", "0")]), ("Keyspace", keyspace(keys)),
         ]
-        if status != nil { sections.append(("Keyspace", keyspace(keys))) }
         let all = isAll(wanted)
         let isDefault = !wanted.contains("all") && !wanted.contains("everything")
         return

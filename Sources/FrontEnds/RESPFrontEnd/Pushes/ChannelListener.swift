@@ -30,7 +30,7 @@ final class ChannelListener {
     private var reservation = Reservation()
 
     init(_ subscriber: Subscriber, at hub: ChannelHub?, cache: CacheCaller?, budget: RequestBudget) {
-        events = cache.map { KeyEventFeed(of: $0, for: subscriber) }
+        events = hub.flatMap { hub in cache.map { KeyEventFeed(of: $0, for: subscriber, at: hub) } }
         self.subscriber = subscriber
         self.hub = hub
         self.budget = budget

@@ -66,7 +66,7 @@ final class PubSub {
             for (topic, count) in joined { confirm(id, topic: topic, count: count) }
             if let refusal { connection.writeError(refusal.line) }
         }
-        guard let events = listener?.events, joined.contains(where: \.topic.isOfKeyEvents) else {
+        guard let events = listener?.events, joined.contains(where: { events.serves($0.topic) }) else {
             answer()
             return nil
         }

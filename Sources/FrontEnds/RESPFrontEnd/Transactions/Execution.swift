@@ -84,7 +84,7 @@ final class Execution {
 
     func freeInSlices(by turns: LoopTurns) { leftovers = (turns, []) }
 
-    /// Commands are parsed only now, because a moment that one names becomes the time that is left until then.
+    /// Commands are parsed only now, because some take the time from the clock.
     private func part(_ id: CommandID, _ command: RESPCommand, at services: RESPServices) -> Part {
         // An EVALSHA further on may need the script.
         if id == .script, command.count == 3, command.text(1).uppercased() == "LOAD" {

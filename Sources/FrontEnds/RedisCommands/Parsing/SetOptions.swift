@@ -45,8 +45,8 @@ struct SetOptions {
         }
         guard let time else { return }
         let unit: TimeUnit = time == .ex || time == .exAt ? .seconds : .milliseconds
-        let lifetime = try amount?.lifetime(in: unit, isMoment: time == .exAt || time == .pxAt, from: 1)
-        expiry = lifetime.map(ExpiryChange.after) ?? (isSet ? .keep : .never)
+        let named = try amount?.expiry(in: unit, isMoment: time == .exAt || time == .pxAt, from: 1)
+        expiry = named ?? (isSet ? .keep : .never)
     }
 
     private mutating func read(_ option: Option, from words: inout Words) throws(RedisError) {

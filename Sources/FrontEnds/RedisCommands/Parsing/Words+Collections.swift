@@ -11,15 +11,21 @@ extension Words {
         return type
     }
 
+    func operation(_ action: CollectionOperation.Action) -> CollectionOperation {
+        var options: CollectionOperation.Options = type == .stream && action.mayRemoveEntries ? .countsRemovals : []
+        if action.hasChangedInRedis, context.isUpgraded { options.insert(.current) }
+        return CollectionOperation(type, action, options: options)
+    }
+
     func call(_ key: CacheKey, _ action: CollectionOperation.Action, as shape: MemberShape = .one(.name))
         -> ParsedCommand
     {
-        let isCounted = type == .stream && action.mayRemoveEntries
-        let operation = CollectionOperation(type, action, options: isCounted ? .countsRemovals : [])
-        guard !operation.isWrite || operation.mayNeedProgram else {
+        let operation = operation(action)
+        guard !operation.isWrite || operation.mayNeedProgram || operation.isGroupRead else {
             return .write(key, .collection(operation), as: .members(shape))
         }
-        let program: CollectionProgram = operation.isWrite ? .popFirst(operation) : .each([operation])
+        let program: CollectionProgram =
+            operation.isWrite && !operation.isGroupRead ? .popFirst(operation) : .each([operation])
         let request = CollectionRequest(keys: [key], program: program)
         return ParsedCommand(.collections(request), as: .members(shape))
     }
@@ -42,10 +48,19 @@ extension Words {
 
     mutating func scan(showing part: MemberShape.Part) throws(RedisError) -> ParsedCommand {
         let key = try key()
-        let cursor = try cursor()
+        // A cursor that no page has given begins a walk, since one that ended would look complete.
+        let given = try cursor()
+        let cursor =
+            given >> (52 - CollectionLimits.spareCursorBits) == 0 ? given << CollectionLimits.spareCursorBits : 0
         var count = 10
         var pattern: KeyPattern?
+        var part = part
         while !isEmpty {
+            if take("NOVALUES") {
+                guard type == .hash else { throw RedisError("NOVALUES option can only be used in HSCAN") }
+                part = .name
+                continue
+            }
             if try choose("COUNT", or: "MATCH") { count = try integer() } else { pattern = try self.pattern() }
             guard count > 0 else { throw .syntax }
         }
@@ -106,6 +121,16 @@ extension CollectionOperation.Action {
     fileprivate var mayRemoveEntries: Bool {
         switch self {
         case .delete, .shorten, .append(_, _, trims: .some, _): true
+        default: false
+        }
+    }
+
+    fileprivate var hasChangedInRedis: Bool {
+        switch self {
+        case .group(_, .deliver), .group(_, .redeliver), .group(_, .claim), .group(_, .autoClaim),
+            .group(_, .addConsumer), .group(_, .create), .group(_, .move):
+            true
+        case .remove(let selection, _): if case .names = selection.bounds { true } else { false }
         default: false
         }
     }

@@ -138,10 +138,7 @@ package struct Words {
 
     /// Redis takes a sign, and an empty word for 0, which is what a client sends whose cursor begins as null.
     mutating func cursor() throws(RedisError) -> UInt64 {
-        let text = quoted()
-        guard let cursor = text.isEmpty ? 0 : UInt64(text) ?? Int64(text).map(UInt64.init(bitPattern:)) else {
-            throw RedisError("invalid cursor")
-        }
+        guard let cursor = UInt64(quoted()) else { throw RedisError("invalid cursor") }
         return cursor
     }
 
@@ -157,7 +154,7 @@ package struct Words {
     mutating func timeout() throws(RedisError) -> UInt64 {
         let seconds = try score(else: RedisError("timeout is not a float or out of range")).number
         guard seconds >= 0 else { throw RedisError("timeout is negative") }
-        guard let milliseconds = Int64(exactly: (seconds * 1_000).rounded(.up)) else {
+        guard let milliseconds = Int64(exactly: (seconds * 1_000).rounded(.up)), milliseconds <= .max - now else {
             throw RedisError("timeout is out of range")
         }
         return UInt64(milliseconds)

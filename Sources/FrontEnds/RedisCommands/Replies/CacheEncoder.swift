@@ -94,33 +94,20 @@ package struct CacheEncoder: Sendable {
             bulk((read.collection?.encoding ?? word).map { Array($0.utf8) }, into: &writer)
         case .range(let start, let end):
             writer.bulk(read.value.map { Array(ReadPart.bytes(of: $0, from: start, to: end)) } ?? [])
-        case .timeToLive(let isSeconds): writer.integer(lifetime(read, from: 0, isSeconds))
-        case .expiry(let isSeconds): writer.integer(lifetime(read, from: clock(), isSeconds))
+        case .timeToLive(let isSeconds):
+            writer.integer(time(read.timeToLive.map(Int64.init(clamping:)), of: read, isSeconds))
+        case .expiry(let isSeconds):
+            writer.integer(time(read.remaining.map { Expiry.date(after: $0, from: clock()) }, of: read, isSeconds))
         default: bulk(read.value, into: &writer)
         }
     }
 
-    private func lifetime(_ read: CacheRead, from start: Int64, _ isSeconds: Bool) -> Int {
+    private func time(_ milliseconds: Int64?, of read: CacheRead, _ isSeconds: Bool) -> Int {
         guard read.value != nil else { return -2 }
-        guard let remaining = read.remaining else { return -1 }
-        let (sum, overflow) = start.addingReportingOverflow(Int64(clamping: remaining))
-        let milliseconds = start == 0 || overflow ? (overflow ? Int64.max : sum) : Self.moment(sum)
-        // Rounded to the nearest second, like Redis.
+        guard let milliseconds else { return -1 }
+        // Redis rounds to the nearest second too.
         return isSeconds ? Int(milliseconds / 1_000 + (milliseconds % 1_000 >= 500 ? 1 : 0)) : Int(milliseconds)
     }
-
-    /// Most moments are named by the second. On its way to the key's expiry one becomes a span and is added to another
-    /// clock's time, which makes a few milliseconds of difference; what is that near to a second was one.
-    static func moment(_ milliseconds: Int64) -> Int64 {
-        let second = (milliseconds / 1_000 + (milliseconds % 1_000 >= 500 ? 1 : 0)).multipliedReportingOverflow(
-            by: 1_000
-        )
-        return !second.overflow && abs(second.partialValue - milliseconds) < momentError
-            ? second.partialValue : milliseconds
-    }
-
-    /// The unit is milliseconds.
-    static let momentError: Int64 = 20
 
     private func bulk(_ value: [UInt8]?, into writer: inout some ReplySink) {
         if let value { writer.bulk(value) } else { writer.null() }
@@ -143,7 +130,7 @@ package struct CacheEncoder: Sendable {
             for number in numbers {
                 if let number { writer.integer(Int(number)) } else { writer.null() }
             }
-        case (.collection, _), (.stub, _): writer.error(Problem.unanswered.line)
+        case (.collection, _), (.stub, _), (.fenceUnknown, _): writer.error(Problem.unanswered.line)
         case (.refused(let refusal), _): writer.error(Problem(refusal).line)
         }
     }

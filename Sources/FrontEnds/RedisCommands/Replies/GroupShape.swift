@@ -72,10 +72,11 @@ package struct GroupShape: Sendable, Equatable {
         case .consumers:
             sink.array(report.groups[0].consumers.count)
             for consumer in report.groups[0].consumers {
-                sink.map(3)
+                sink.map(4)
                 sink.field("name") { $0.bulk(consumer.name) }
                 sink.field("pending", consumer.pendingCount)
                 sink.field("idle", Int(clamping: now - min(now, consumer.seenAt)))
+                sink.field("inactive", consumer.activeAt.map { Int(clamping: now - min(now, $0)) } ?? -1)
             }
         default: sink.write(report, isFull: form == .everything)
         }
@@ -158,9 +159,10 @@ extension ReplySink {
         field("pending") { $0.write(group.pending, as: .array(.pending(at: nil))) }
         field("consumers") { $0.array(group.consumers.count) }
         for consumer in group.consumers {
-            map(4)
+            map(5)
             field("name") { $0.bulk(consumer.name) }
             field("seen-time", Int(clamping: consumer.seenAt))
+            field("active-time", consumer.activeAt.map(Int.init(clamping:)) ?? -1)
             field("pel-count", consumer.pendingCount)
             field("pending") { $0.write(consumer.pending, as: .array(.ownPending)) }
         }

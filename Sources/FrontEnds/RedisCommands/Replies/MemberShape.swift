@@ -110,7 +110,7 @@ extension MemberShape {
             }
         case (.page(let members, let next), _):
             sink.array(2)
-            sink.write(text: String(next))
+            sink.write(text: String(next >> CollectionLimits.spareCursorBits))
             sink.write(members, as: shape)
         case (.members(let members), .keyAndMember(let part)), (.members(let members), .keyAndMembers(let part)):
             sink.array(shape == .keyAndMember(part) ? 1 + part.width : 2)

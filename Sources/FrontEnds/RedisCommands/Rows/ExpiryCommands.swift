@@ -54,24 +54,25 @@ enum TimeUnit: Int64 {
 }
 
 extension Words {
-    /// Reads a span or a Unix time, and returns the milliseconds until its end.
-    mutating func lifetime(in unit: TimeUnit, isMoment: Bool = false, from least: Int = .min) throws(RedisError)
-        -> Int64
+    /// Reads a span or a Unix time.
+    mutating func expiry(in unit: TimeUnit, isMoment: Bool = false, from least: Int = .min) throws(RedisError)
+        -> ExpiryChange
     {
         let amount = try integer()
         let (milliseconds, overflows) = Int64(amount).multipliedReportingOverflow(by: unit.rawValue)
         guard amount >= least, !overflows, isMoment || milliseconds <= .max - now else {
             throw RedisError("invalid expire time in '\(command.name.lowercased())' command")
         }
-        return isMoment ? milliseconds.subtractingClamped(now) : milliseconds
+        guard isMoment else { return .after(milliseconds) }
+        return context.isUpgraded ? .at(milliseconds) : .after(milliseconds.subtractingClamped(now))
     }
 
     fileprivate mutating func expire(in unit: TimeUnit, isMoment: Bool) throws(RedisError) -> ParsedCommand {
         let key = try key()
         var amount = try postpone()
         let condition = try expiryCondition()
-        let left = try amount.lifetime(in: unit, isMoment: isMoment).subtractingClamped(isMoment ? condition.doubt : 0)
-        return .write(key, .expire(.after(left), condition: condition, wantsValue: false))
+        let expiry = try amount.expiry(in: unit, isMoment: isMoment)
+        return .write(key, .expire(expiry, condition: condition, wantsValue: false))
     }
 
     private mutating func expiryCondition() throws(RedisError) -> ExpiryCondition {
@@ -94,18 +95,6 @@ extension Words {
         default:
             let options = given.contains("NX") ? "NX and XX, GT or LT" : "GT and LT"
             throw RedisError("\(options) options at the same time are not compatible")
-        }
-    }
-}
-
-extension ExpiryCondition {
-    /// The moment that a key expires at already must count neither as later nor as earlier than itself, though each is
-    /// known to a few milliseconds only.
-    fileprivate var doubt: Int64 {
-        switch self {
-        case .greater, .hasOneAndGreater: CacheEncoder.momentError / 2
-        case .less, .hasOneAndLess: -CacheEncoder.momentError / 2
-        case .always, .hasNone, .hasOne: 0
         }
     }
 }

@@ -139,10 +139,10 @@ extension Words {
         let count = limit ?? .max
         let actions = try keys.map { _ throws(RedisError) -> CollectionOperation.Action in
             if take(">") { return .group(group, .deliver(to: consumer, count: count, awaitsAck: awaitsAck)) }
-            guard !take("$") else {
+            if let id = take("$") ? "$" : take("+") ? "+" : nil {
                 throw RedisError(
-                    "The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this "
-                        + "consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would "
+                    "The \(id) ID is meaningless in the context of XREADGROUP: you want to read the history of this "
+                        + "consumer by specifying a proper ID, or use the > ID to get new messages. The \(id) ID would "
                         + "just return an empty result set."
                 )
             }
@@ -154,7 +154,7 @@ extension Words {
             GroupShape(form: .deliveries, keys: keys.map(\.name), group: group, now: wallTime)
         )
         guard keys.count > 1 || timeout != nil else { return call(keys[0], actions[0], as: shape) }
-        let operations = actions.map { CollectionOperation(.stream, $0) }
+        let operations = actions.map(operation)
         return try call(keys: keys, program: .each(operations), as: shape, timeout: timeout)
     }
 

@@ -71,7 +71,7 @@ extension Command {
             does: "Adds to a decimal number exactly and returns the result."
         ) { try $0.call($0.key(), $0.decimalIncrement(), as: .one(.value)) },
         Command(
-            "HSCAN key cursor [MATCH pattern] [COUNT n]",
+            "HSCAN key cursor [MATCH pattern] [COUNT n] [NOVALUES]",
             on: .hash,
             flags: .readOnly,
             does: "Lists fields and values page by page."

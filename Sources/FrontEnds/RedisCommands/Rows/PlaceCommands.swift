@@ -90,7 +90,7 @@ private struct PlaceQuery {
     var area: Area?
     var details: PlaceShape.Details = []
     var storesDistances = false
-    var isFarthestFirst = false
+    var isFarthestFirst: Bool?
     var limit: Int?
     var takesAny = false
 }
@@ -185,7 +185,6 @@ extension Words {
         }
     }
 
-    /// Without an order Redis promises none, so the nearest come first.
     fileprivate mutating func search(_ query: PlaceQuery) throws(RedisError) -> ParsedCommand {
         var query = query
         while !isEmpty { try readOption(into: &query) }
@@ -205,9 +204,11 @@ extension Words {
         if let place = query.place { area.center = place }
         var search = NearbySearch(in: area)
         search.center = query.member
-        search.isFarthestFirst = query.isFarthestFirst
+        search.isSorted = query.isFarthestFirst != nil || query.limit != nil && !query.takesAny
+        search.isFarthestFirst = query.isFarthestFirst == true
         search.limit = query.limit ?? .max
         search.takesAny = query.takesAny
+        search.isByRadiusCommand = !query.takesArea
         if query.target != nil { search.goal = query.storesDistances ? .storeDistances : .storePlaces }
         let keys = [query.source, query.target].compactMap { $0 }
         return try call(keys: keys, program: .search(search), as: .array(.place(query.details)))

@@ -42,7 +42,7 @@ extension Command {
             on: .stream,
             flags: [.readOnly, .blocking],
             keys: .streams,
-            does: "Returns the entries after these ids."
+            does: "Returns the entries after these ids, or for `+` the last one."
         ) { try $0.newEntries() },
         Command(
             "XSETID key id [ENTRIESADDED n] [MAXDELETEDID id]",
@@ -196,7 +196,8 @@ extension Words {
         }
         guard rest.count.isMultiple(of: 2) else {
             throw RedisError(
-                "Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
+                "Unbalanced '\(command.name.lowercased())' list of streams: for each stream key an ID or "
+                    + "'\(command.name == "XREAD" ? "$" : ">")' must be specified."
             )
         }
         return (try keys(rest.count / 2), count > 0 ? count : nil, timeout)
@@ -212,6 +213,7 @@ extension Words {
         }
         let reads = try keys.map { _ throws(RedisError) in
             guard !take("$") else { return CollectionOperation(.stream, .lastID) }
+            guard !take("+") else { return CollectionOperation(.stream, .read(Selection(isReversed: true, limit: 1))) }
             guard !take(">") else {
                 throw RedisError(
                     "The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option."

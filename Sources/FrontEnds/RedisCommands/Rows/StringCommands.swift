@@ -130,7 +130,7 @@ extension Words {
 
     fileprivate mutating func setExpiring(in unit: TimeUnit) throws(RedisError) -> ParsedCommand {
         let key = try key()
-        let expiry = ExpiryChange.after(try lifetime(in: unit, from: 1))
+        let expiry = try expiry(in: unit, from: 1)
         return .write(key, .set(value: try value(), expiry: expiry, condition: .always, wantsOld: false))
     }
 

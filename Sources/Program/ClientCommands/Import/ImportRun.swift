@@ -25,9 +25,25 @@ struct ImportRun {
         report.extra = extra.count
         // After the removal, only a writer can have made more.
         if removesExtra { report.problems += extra.findings } else { report.warnings += extra.findings }
+        report.warnings += try await copyChoiceOfEvents(from: present)
         report.warnings += try await FeatureSurvey.leftBehind(in: present) + FeatureSurvey.leftInCluster(present)
         try await source.confirmed()
         return report
+    }
+
+    /// Returns a warning if the cluster does not take the choice as it is.
+    private func copyChoiceOfEvents(from source: ImportSource) async throws -> [String] {
+        let name = "notify-keyspace-events"
+        guard target.info.isSyncline, target.hasKeyspaceEvents,
+            let chosen = try await source.servers[0].links().withLink({ try await $0.setting(name) }), !chosen.isEmpty
+        else { return [] }
+        let known = chosen.filter("AKEg$lshzxetdn".contains)
+        let result = try await target.links(database: 0).withLink { link in
+            _ = try await unlessRefused { try await link.ask("CONFIG SET \(name)", key: Array(known.utf8)) }
+            return try await link.setting(name) ?? ""
+        }
+        guard Set(result) != Set(chosen) else { return [] }
+        return ["the Redis' \(name) is \(chosen), but Syncline's is \(result); choose the events by CONFIG SET"]
     }
 
     /// - Parameter refused: The hashes of the keys that have been reported already.

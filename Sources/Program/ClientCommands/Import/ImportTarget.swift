@@ -38,12 +38,13 @@ struct ImportTarget {
     private mutating func survey() async throws {
         try await links(database: 0).withLink { link in
             info = try await link.info()
-            hasKeyspaceEvents = try await link.setting("notify-keyspace-events")?.isEmpty == false
             syntax = info.isSyncline ? try await Self.syntax(over: link) : try await Self.subcommands(over: link)
             // Only the refusal of collections tells.
             if case .error(let line) = try await link.pipeline.send([RedisWords("HLEN", key: [])])[0] {
                 hasBackingStore = line.contains("backing store")
             }
+            let kinds = try await link.setting("notify-keyspace-events")
+            hasKeyspaceEvents = info.isSyncline ? !hasBackingStore : kinds?.isEmpty == false
         }
     }
 

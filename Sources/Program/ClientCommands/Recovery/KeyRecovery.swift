@@ -55,7 +55,7 @@ struct KeyRecovery: Sendable {
         async throws -> Outcome
     {
         guard let stored = store.current(job.key) else { return .expired }
-        let life = stored.expiresAt == 0 ? nil : shard.time(until: stored.expiresAt)
+        let life = stored.expiresAt == 0 ? nil : shard.time(until: Expiry.time(of: stored.expiresAt))
         guard stored.expiresAt == 0 || life != nil else { return .expired }
         let exists = try await links.withLink { try await $0.ask("EXISTS", key: job.key.name) }.int != 0
         // A key that stays needs no decryption. A large collection may have a draft to remove.

@@ -29,6 +29,7 @@ struct NodeServices {
         context.onScripts = { [scripts] in scripts.receive($0, from: $1) }
         channels = ChannelHub(peers: ServiceRelay.channels(of: context), metrics: context.metrics.cache.collections)
         context.onChannels = { [channels] in channels.receive($0, from: $1) }
+        context.followMap { [channels] in channels.keyEvents.follow($0) }
         context.onLeftOut = { [channels] in channels.closeSubscribers() }
         activity = NodeActivity(of: settings.nodeID, slowLog: slowLog, channels: channels)
         context.onActivity = { [weak activity] in activity?.answer(payload: $0) ?? [] }

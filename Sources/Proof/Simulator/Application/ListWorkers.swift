@@ -84,7 +84,8 @@ final class ListWorkers {
         let again = { [unowned self] in if !exchange(&hasEnded, with: true) { work() } }
         if world.phase == .chaos { world.after(.milliseconds(2_000), again) }
         connect(within: 3, again: again) { [unowned self] process, connection in
-            guard let host = process.scriptHost(for: connection, context: FixedContext(now: 0, seed: 0)) else { return }
+            let context = FixedContext(now: 0, seed: 0, channels: process.channels)
+            guard let host = process.scriptHost(for: connection, context: context) else { return }
             let moves = random.chance(1, in: 5)
             let pop = CollectionOperation(.list, .remove(Selection(limit: 1), returnsMembers: true))
             var request = CollectionRequest(

@@ -38,6 +38,7 @@ package enum CheckerName: String, Sendable, CaseIterable {
     case commitOrder = "commit-order"
     case commandReplies = "command-replies"
     case channels = "channels"
+    case waiterOrder = "waiter-order"
     case members = "members"
     case copies = "copies"
     case map = "map"

@@ -131,10 +131,17 @@ struct BatchDrawer {
         for _ in 0..<6 where !forbidden.contains(row.name) {
             let words = commands.words(of: row, in: scope, on: draft)
             guard let step = context.step(words, in: scope.database, from: origin) else { continue }
+            guard scope.mayNameDates || !step.command.request.namesDate else { continue }
             guard suits(step.command.request) else { return nil }
             _ = draft.perform(step.command.request)
             return step
         }
         return nil
+    }
+}
+
+extension CacheRequest {
+    fileprivate var namesDate: Bool {
+        if case .write(_, let operation, _) = self { operation.namesDate } else { false }
     }
 }

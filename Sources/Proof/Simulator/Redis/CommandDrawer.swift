@@ -13,6 +13,8 @@ struct CommandDrawer {
         let otherDatabase: CacheDatabase
         /// The wall time in milliseconds.
         let now: Int64
+        /// A cluster whose clocks are all wrong reads a date otherwise than the model.
+        var mayNameDates: Bool = true
     }
 
     /// No key expires by itself, and any two lifetimes differ by more than the clocks ever do.

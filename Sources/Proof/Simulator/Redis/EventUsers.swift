@@ -7,14 +7,16 @@ import SynclineRedisCommands
 import SynclineServices
 
 /// A writer that creates one key after the other, and a subscriber of their keyspace events at each node. After an
-/// event no node finds the key absent. A subscriber misses an event only if it is told of a loss.
+/// event no node finds the key absent. Each command's event comes once and in its order, unless the subscriber is told
+/// of a loss.
 final class EventUsers {
     private final class Listener {
         let process: SimProcess
         var feed: KeyEventFeed?
         /// The first key that was written after its confirmation.
         var first = Int.max
-        var received = LookupTable<Int, Bool>()
+        /// The number of events that it has had for each key.
+        var received = LookupTable<Int, Int>()
 
         init(at process: SimProcess) { self.process = process }
     }
@@ -26,6 +28,8 @@ final class EventUsers {
     private var listeners: [Listener] = []
     /// Whether the write of each key was confirmed.
     private var confirmed: [Bool] = []
+    /// The commands for each key, whose names are those of their events.
+    private var commands: [[String]] = []
 
     init(among users: RedisUsers) { self.users = users }
 
@@ -39,9 +43,13 @@ final class EventUsers {
             subscribe(at: call.process)
             let number = confirmed.count
             confirmed.append(false)
-            let words = [users.random.chance(1, in: 2) ? "SET" : "RPUSH", "\(Self.prefix)\(number)", "1"]
-            let origin: CommandOrigin = users.random.chance(2, in: 3) ? .connection : .multi
-            call.batches = [RedisBatch([call.context.step(words)].compactMap { $0 }, from: origin)]
+            let origin: CommandOrigin = users.random.chance(1, in: 2) ? .connection : .multi
+            let kinds = users.random.chance(1, in: 2) ? ["set", "append"] : ["rpush", "lpush"]
+            let names = (0...users.random.below(origin == .multi ? 5 : 1)).map { _ in kinds[Int(users.random.below(2))]
+            }
+            commands.append(names)
+            let steps = names.compactMap { call.context.step([$0.uppercased(), "\(Self.prefix)\(number)", "1"]) }
+            call.batches = [RedisBatch(steps, from: origin)]
             users.send(call) { [unowned self] call in
                 confirmed[number] = CallOutcome(of: call.results[0]) == .done
                 write()
@@ -61,7 +69,8 @@ final class EventUsers {
                 for delivery in deliveries { receive(delivery.message, by: listener) }
                 if hasLoss { close(listener) }
             }
-            let feed = KeyEventFeed(of: connection.caller.cache, for: subscriber)
+            guard let hub = process.channels else { return }
+            let feed = KeyEventFeed(of: connection.caller.cache, for: subscriber, at: hub)
             listener.feed = feed
             guard (try? feed.add(Self.topic)) != nil else { return listeners.removeAll { $0 === listener } }
             feed.follow { [unowned self, weak listener] in listener?.first = confirmed.count }
@@ -69,7 +78,8 @@ final class EventUsers {
     }
 
     private func close(_ listener: Listener) {
-        world.violations.expect(!users.isCalm(since: world.now), .channels, "events are given up without a fault")
+        let hasReason = world.swarm.faults != [.transferLeadership] && !users.isCalm(since: world.now)
+        world.violations.expect(hasReason, .channels, "events are given up without a fault")
         listener.feed?.end()
         listeners.removeAll { $0 === listener }
     }
@@ -80,8 +90,14 @@ final class EventUsers {
             return world.violations.report(.channels, "nobody has caused \(message)")
         }
         world.probes.hit(.eventHeard)
-        let isNew = exchange(&listener.received[number], with: true) == nil
-        world.violations.expect(isNew, .channels, "the event of key \(number) comes twice")
+        let place = listener.received[number] ?? 0
+        listener.received[number] = place + 1
+        let name = String(decoding: message.payload, as: UTF8.self)
+        world.violations.expect(
+            commands[number].dropFirst(place).first == name,
+            .channels,
+            "event \(place) of key \(number) is \(name), but its commands are \(commands[number])"
+        )
         for case let process? in world.nodes.map(\.process) {
             process.accept(client: 0, timeout: .milliseconds(5_000)) { [unowned self] connection in
                 let answered = process.whileAlive { [unowned self] (result: CacheResult) in
@@ -101,8 +117,9 @@ final class EventUsers {
     func finish() -> String? {
         for listener in listeners where listener.process.isAlive {
             let due = confirmed.indices.drop { $0 < listener.first }
-            if let number = due.first(where: { confirmed[$0] && listener.received[$0] == nil }) {
-                return "node \(listener.process.node.index) has neither the event of key \(number) nor news of its loss"
+            if let number = due.first(where: { confirmed[$0] && listener.received[$0] != commands[$0].count }) {
+                return
+                    "node \(listener.process.node.index) has neither the events of key \(number) nor news of its loss"
             }
         }
         // The nodes can come to rest only without subscribers.

@@ -11,9 +11,11 @@ package final class FixedContext: CommandContext {
     private static let silent = Logger(label: "scripts") { _ in SwiftLogNoOpLogHandler() }
 
     package let encoder: CacheEncoder
+    package let isUpgraded: Bool
     private let seed: UInt64
 
-    package init(now: Int64, seed: UInt64, channels: ChannelHub? = nil) {
+    package init(now: Int64, seed: UInt64, channels: ChannelHub? = nil, isUpgraded: Bool = true) {
+        self.isUpgraded = isUpgraded
         self.seed = seed
         encoder = CacheEncoder(channels: channels) { now }
     }
@@ -24,7 +26,7 @@ package final class FixedContext: CommandContext {
     package var table: CommandTable { Self.commands }
     package var logger: Logger { Self.silent }
     package func makeSeed() -> UInt64 { seed }
-    package func info(sections: [String], for login: Login) -> String { "" }
+    package func info(sections: [String], keys: [KeyFigures], for login: Login) -> String { "" }
 
     package func parse(_ words: [String], in database: CacheDatabase = .zero, from origin: CommandOrigin = .connection)
         throws(RedisError) -> (id: CommandID, command: ParsedCommand)

@@ -40,7 +40,8 @@ final class ModelClient {
                 names: names,
                 database: CacheDatabase.all[first + side],
                 otherDatabase: CacheDatabase.all[first + 1 - side],
-                now: call.wallTime
+                now: call.wallTime,
+                mayNameDates: !world.swarm.faults.contains(.clocksBehind)
             )
             model.now = UInt64(call.wallTime)
             drawer.forbidden =
@@ -67,7 +68,8 @@ final class ModelClient {
             encoder: call.context.encoder,
             names: names,
             knowsAllKeys: generation == 0,
-            shortfall: Int64(world.now.since(call.began).milliseconds + users.clockGain(since: generationBegan))
+            shortfall: Int64(world.now.since(call.began).milliseconds + users.clockGain(since: generationBegan)),
+            keepsDates: !users.hasWildClocks && world.now.since(call.began) < .milliseconds(5_000)
         )
         return call.results[place].flatMap { judge.difference(in: $0, to: call.batches[place], on: &model) }
     }

@@ -3,6 +3,7 @@ import NIOCore
 import SynclineCacheCore
 import SynclineEngine
 import SynclineLoopSupport
+import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineRedisCommands
 import SynclineServices
@@ -25,7 +26,8 @@ final class RedisCall {
         self.process = process
         began = process.world.now
         wallTime = Self.epoch + Int64(began.since(.zero).milliseconds)
-        context = FixedContext(now: wallTime, seed: seed, channels: process.channels)
+        let isUpgraded = process.engine?.context.map.isUpgraded == true
+        context = FixedContext(now: wallTime, seed: seed, channels: process.channels, isUpgraded: isUpgraded)
     }
 
     /// - Parameter completion: What is called when all is answered, or the client has given up.

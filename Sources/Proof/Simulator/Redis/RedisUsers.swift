@@ -43,6 +43,8 @@ final class RedisUsers {
     private lazy var tags = TagUser(among: self)
     private(set) lazy var groups = GroupWorkers(among: self)
     private lazy var events = EventUsers(among: self)
+    private lazy var waiters = QueuedWaiters(among: self)
+    private lazy var publisher = PipelinedPublisher(among: self)
     var flushes = FlushRule()
     /// The commands that have not succeeded yet.
     private var unserved = FixedContext.dataCommands.map(\.name)
@@ -62,6 +64,10 @@ final class RedisUsers {
         for client in clients { client.act() }
         channels.publish()
         if world.swarm.hasSweeps { tags.begin() }
+        if world.swarm.hasTurns {
+            waiters.begin()
+            publisher.act()
+        }
         guard world.swarm.hasGroupsAndEvents else { return }
         groups.begin()
         events.write()
@@ -75,15 +81,19 @@ final class RedisUsers {
     var mayFlushAll: Bool {
         let swarm = world.swarm
         return clients.count == 1 && swarm.cache.clients == 0 && !swarm.hasApplication && !swarm.hasListWorkers
-            && !swarm.hasGroupsAndEvents && swarm.faults.isEmpty
+            && !swarm.hasGroupsAndEvents && !swarm.hasTurns && swarm.faults.isEmpty
+    }
+
+    /// Whether the nodes' wall clocks may be far from the world's.
+    var hasWildClocks: Bool {
+        world.swarm.faults.contains { [.wrongWallClock, .clocksBehind, .clockDrift].contains($0) }
     }
 
     /// Returns the most milliseconds by which the cluster's time may have gained on the world's.
     func clockGain(since start: WorldTime) -> UInt64 {
-        let isWild = world.swarm.faults.contains { [.wrongWallClock, .clocksBehind, .clockDrift].contains($0) }
         noteTrouble()
         let drifting = world.now.since(start) + (lastElection >= start ? Self.clockReadings : .zero)
-        return isWild ? 600_000 : 150 + drifting.milliseconds * 2 * world.swarm.clockSpread / 1_000
+        return hasWildClocks ? 600_000 : 150 + drifting.milliseconds * 2 * world.swarm.clockSpread / 1_000
     }
 
     // MARK: Calls

@@ -14,6 +14,8 @@ struct ReplyJudge {
     let knowsAllKeys: Bool
     /// The milliseconds by which a time to live may be shorter than the model's.
     let shortfall: Int64
+    /// Whether the clocks are close enough for a named date to come back exactly.
+    let keepsDates: Bool
 
     /// Runs the batch on the model, and describes the first difference.
     func difference(in result: CacheResult, to batch: RedisBatch, on model: inout KeyModel) -> String? {
@@ -27,15 +29,22 @@ struct ReplyJudge {
         if batch.fails, replies.first?.errorLine?.contains(RedisBatch.plannedError) == true { return nil }
         guard !batch.fails, replies.count == batch.steps.count else { return "it answers \(replies.map(\.text))" }
         for (step, reply) in zip(batch.steps, replies) {
-            let expected = model.perform(step.command.request).map { encoder.reply($0, step.command.shape).flattened }
+            let predicted = model.perform(step.command.request)
+            let expected = predicted.map { encoder.reply($0, step.command.shape).flattened }
+            let isExact = asksForDate(step.command.shape, of: predicted)
             let isRight =
-                expected.map { agrees(reply, with: $0, as: step.command.shape) }
+                expected.map { isExact ? reply == $0 : agrees(reply, with: $0, as: step.command.shape) }
                 ?? (reply.errorLine == nil && isPossible(result, to: step.command.request, on: model))
             if !isRight {
                 return "\(step.words.prefix(4)) answers \(reply.text), and the model \(expected?.text ?? "differs")"
             }
         }
         return nil
+    }
+
+    private func asksForDate(_ shape: ReplyShape, of result: CacheResult?) -> Bool {
+        guard keepsDates, case .expiry = shape, case .read(let read) = result else { return false }
+        return read.remaining.map(Expiry.isDate) == true
     }
 
     private func agrees(_ reply: ScriptReply, with expected: ScriptReply, as shape: ReplyShape) -> Bool {

@@ -13,6 +13,8 @@ enum PreviousRelease {
         case .raft(_, let raft), .member(_, _, _, let raft): reads(raft)
         case .report(let report): report.room == nil
         case .cacheRequest(_, _, _, .batch): false
+        case .cacheRequest(_, _, _, .write(_, let write)): write.payload.events.isEmpty && write.payload.witness == nil
+        case .request(let routed) where routed.follows != nil: false
         case .request(let routed):
             switch routed.request {
             case .queue(.restoreLetters), .cache(.beginFlush), .cache(.endFlush), .commit(.lockPrefix),

@@ -12,7 +12,9 @@ package struct PlantedBug: Sendable {
     /// The bug breaks the rules of these checkers too, and one of them may be the first to see it.
     package var others: [CheckerName] = []
 
-    package static let all: [PlantedBug] = [
+    package static let all: [PlantedBug] = ofCluster + ofAnswers
+
+    private static let ofCluster: [PlantedBug] = [
         PlantedBug(name: "vote-before-persist", scenario: "crashes", checker: .durableVote, seeds: 20),
         PlantedBug(name: "commit-old-term-by-counting", scenario: "figure-8", checker: .leaderCompleteness, seeds: 100),
         PlantedBug(name: "ack-before-fsync", scenario: "crashes", checker: .durability, seeds: 20),
@@ -346,15 +348,6 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "hand-overs-reversed", scenario: "application", checker: .cacheHistory, seeds: 20),
         PlantedBug(name: "log-bound-in-bytes", scenario: "application", checker: .logLength, seeds: 20, knownSeed: 8),
         PlantedBug(name: "set-loses-expiry", scenario: "application", checker: .cacheHistory, seeds: 20),
-        PlantedBug(name: "timeout-drops-pop", scenario: "blocking-pops", checker: .cacheDurability, seeds: 20),
-        PlantedBug(
-            name: "push-during-look-missed",
-            scenario: "blocking-pops",
-            checker: .liveness,
-            seeds: 200,
-            knownSeed: 220
-        ),
-        PlantedBug(name: "delivery-not-pending", scenario: "groups-and-events", checker: .cacheDurability, seeds: 20),
         PlantedBug(name: "members-are-no-condition", scenario: "collections", checker: .commitOrder, seeds: 20),
         PlantedBug(name: "flush-runs-again", scenario: "mix", checker: .exactlyOnce, seeds: 200, knownSeed: 3),
         PlantedBug(

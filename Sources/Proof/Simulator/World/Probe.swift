@@ -31,7 +31,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case commitAbandoned, commitOutcomeTold, commitRepeated, commitAmbushed, commitFlushed, commitWithoutRedis
     case redisFetched, roundShared, pipelineShared, homePeeked, scriptOnLines, shareConfirmed
     case draftAtHome, draftLost, popWaited, popAbandoned, everyCommandServed, doubtResolved, subscriberClosed
-    case groupWaited, entryClaimed, eventHeard
+    case groupWaited, entryClaimed, eventHeard, waiterServedFirst
     case tagRemoved, pieceFollowed, slotMoved, rangeInPieces, commitRedirected, writersFollowed
     case copyChanged
     case batchRan, batchesShared, writeJoined, keysListed, prefixListed, flushedAtOnce

@@ -84,6 +84,19 @@ extension Scenario {
             swarm.sendAllCommands(&random)
             swarm.hasGroupsAndEvents = true
         },
+        steady("event-hand-overs", "subscribers miss nothing and stay while the shards are handed around") {
+            swarm,
+            random in
+            swarm.sendAllCommands(&random)
+            (swarm.faults, swarm.hasGroupsAndEvents) = ([.transferLeadership], true)
+        },
+        steady("turns", "blocked clients and pipelined publishes keep their order") { swarm, random in
+            swarm.sendAllCommands(&random)
+            swarm.modelThinkMax = .milliseconds(40)
+            swarm.faults = random.chance(1, in: 2) ? [] : [.loss, .connectionReset, .transferLeadership, .killLeader]
+            swarm.chaos = .milliseconds(8_000)
+            swarm.hasTurns = true
+        },
         steady("commands-in-pieces", "the commands, and transactions go in tiny pieces") { swarm, random in
             swarm.sendAllCommands(&random)
             swarm.useTinyPieces(&random)

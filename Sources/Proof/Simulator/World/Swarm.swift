@@ -60,6 +60,8 @@ package struct Swarm: Sendable {
     var hasSQSUsers = false
     var hasListWorkers = false
     var hasGroupsAndEvents = false
+    /// Whether `QueuedWaiters` and a `PipelinedPublisher` run.
+    var hasTurns = false
     var hasStoreUser = false
     var hasKeyCounter = false
     /// The time for which it keeps to one node, or nil if it takes any for each round.

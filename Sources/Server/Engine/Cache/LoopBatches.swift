@@ -88,9 +88,13 @@ final class LoopBatches {
 
         func value(of key: CacheKey) -> LineData? { hosted.replica.value(forBatch: key, now: now) }
 
+        var wantsEvents: Bool { hosted.replica.batchWantsEvents() }
+
+        var today: UInt64 { hosted.replica.dateOfBatch(now: now) }
+
         var version: CacheVersion { hosted.replica.versionOfBatch(now: now) }
 
-        func count(in database: CacheDatabase) -> Int? {
+        func count(in database: CacheDatabase) -> KeyFigures? {
             spend(0) ? hosted.replica.count(forBatchIn: database, now: now) : nil
         }
 
@@ -100,7 +104,8 @@ final class LoopBatches {
         }
 
         func page(from cursor: UInt64, count: Int, in database: CacheDatabase, only type: KeyType?) -> CachePage? {
-            guard var walk = PageWalk(from: cursor, count: count, slots: slots), walk.place < SlotPlace.end else {
+            var walk = PageWalk(from: cursor, count: count, slots: slots)
+            guard walk.place < SlotPlace.end else {
                 return CachePage(keys: [], next: 0)
             }
             while spend(min(walk.count, stored(in: database) / slots + 1)),

@@ -180,11 +180,8 @@ extension LoopCache {
         completion: @escaping (Result<CachePage, CacheFailure>) -> Void
     ) {
         let hasTypes = lackOfCollections == nil
-        guard hasTypes || type ?? .string == .string,
-            let walk = PageWalk(from: cursor, count: count, slots: cache.stripes.count)
-        else {
-            return completion(.success(CachePage(keys: [], next: 0)))
-        }
+        guard hasTypes || type ?? .string == .string else { return completion(.success(CachePage(keys: [], next: 0))) }
+        let walk = PageWalk(from: cursor, count: count, slots: cache.stripes.count)
         scan(walk, database, only: hasTypes ? type : nil, completion)
     }
 

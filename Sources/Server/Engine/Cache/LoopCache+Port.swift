@@ -20,6 +20,8 @@ extension LoopCache: CachePort {
 
     var sharesLines: Bool { loop.context.loops.count > 1 }
 
+    var today: UInt64 { clock.unixMilliseconds }
+
     var countedHits: Int { Int(counts.hits) }
 
     func discount(hits: Int) { counts.hits -= UInt64(hits) }
@@ -69,7 +71,7 @@ extension LoopCache: CachePort {
                     exists: line.exists,
                     version: line.version,
                     state: line.state,
-                    remaining: end == 0 ? nil : end - min(end, now.milliseconds)
+                    remaining: end == 0 ? nil : Expiry.left(until: end, at: now.milliseconds)
                 )
             )
             requestor.touch(slot, hash, tick: tick, isUse: isUse)
@@ -155,11 +157,33 @@ extension LoopCache: CachePort {
         // A write whose condition fails leaves no new version to tell of it.
         if cache.needsUses, operation.needsCurrent { noteUses(of: [key]) }
         guard let lock = options.lock else { return write(key, operation, options, token: 0, completion) }
-        // The front end's check is of the lock; the key itself remembers the highest token it was written with.
+        let deadline = clock.now() + (options.timeout ?? loop.router.configuration.requestTimeout)
+        write(key, operation, options, under: lock, until: deadline, completion)
+    }
+
+    /// The node checks the lock, and the key itself remembers the highest token that it was written with.
+    private func write(
+        _ key: CacheKey,
+        _ operation: CacheOperation,
+        _ options: CacheWriteOptions,
+        under lock: CacheLockGuard,
+        until deadline: Instant,
+        _ completion: @escaping (CacheWriteResult) -> Void
+    ) {
+        let shard = layout.shard(of: key.hash)
+        let witness = loop.map.isUpgraded ? FenceWitness(shard: shard, losses: fenceLosses[shard] ?? 1) : nil
         let check = LockQuery.check(namespace: lock.namespace, name: lock.name, token: lock.token)
+        let written = { [self] (result: CacheWriteResult) in
+            guard case .answered(.fenceUnknown(let losses), _) = result else { return completion(result) }
+            if let losses { fenceLosses[shard] = losses }
+            guard clock.now() < deadline else {
+                return completion(.failed(.busy(reason: "the key's shard keeps forgetting fencing tokens")))
+            }
+            write(key, operation, options, under: lock, until: deadline, completion)
+        }
         loop.submit(.lockQuery(check, .readIndex), timeout: options.timeout) { response in
             switch response {
-            case .lock(.check(true)): self.write(key, operation, options, token: lock.token, completion)
+            case .lock(.check(true)): self.write(key, operation, options, token: lock.token, witness: witness, written)
             case .lock(.check(false)): completion(.answered(.refused(.fenced), version: .zero))
             case .busy(let reason): completion(.failed(.busy(reason: reason)))
             case .unavailable(_, let reason): completion(.failed(.unavailable(reason: reason)))
@@ -173,6 +197,7 @@ extension LoopCache: CachePort {
         _ operation: CacheOperation,
         _ options: CacheWriteOptions,
         token: UInt64,
+        witness: FenceWitness? = nil,
         _ completion: @escaping (CacheWriteResult) -> Void
     ) {
         let shard = layout.shard(of: key.hash)
@@ -182,7 +207,10 @@ extension LoopCache: CachePort {
         let deadline = begun + (options.timeout ?? loop.router.configuration.requestTimeout)
         // With the cluster as backing store, what is committed is in the backing store.
         let mustBeStored = durability == .through && loop.backingStore != nil
-        let kind = CacheCall.Kind.write(operation, durability, token: token)
+        let kind = CacheCall.Kind.write(
+            WritePayload(operation, token: token, events: options.events, witness: witness),
+            durability
+        )
         let slot = layout.slot(of: key.hash)
         if durability.isLogged, !mustBeStored, owner(shard) === loop, !routes.mustWait(slot) {
             let writer = GatheredWriter(begun: begun, ticket: routes.beginWrite(in: slot), completion: completion)
@@ -249,7 +277,9 @@ extension LoopCache: CachePort {
         step(cache.stripes[Int(shard.rawValue)]) { requestor, effects in
             switch call.kind {
             case .read: requestor.read(key, call, now: now, into: &effects)
-            case .write: requestor.write(key, call, now: now, into: &effects)
+            case .write:
+                requestor.dateOrigin = today &- now.milliseconds
+                requestor.write(key, call, now: now, into: &effects)
             }
         }
     }

@@ -35,6 +35,7 @@ extension LoopCache {
         let writes = commit.steps.count(where: \.isWrite)
         counts.writes += UInt64(writes)
         var task = commit
+        task.hasEvents = takesEvents
         task.lacksLines = writes == 0 && lacksManyLines(of: commit.steps)
         transactions.begin(.commit(task, durability ?? .replicated, through: hold), deadline) { result in
             self.discardLater(commit)
@@ -87,6 +88,8 @@ extension LoopCache {
     func release(_ hold: TransactionHold) { transactions.release(hold) }
 
     func renew(_ hold: TransactionHold, for time: Interval) { transactions.renew(hold, for: time) }
+
+    var takesEvents: Bool { loop.map.isUpgraded && loop.backingStore == nil }
 
     var maxTransactionKeys: Int { transactions.coordinator.configuration.maxKeys }
 

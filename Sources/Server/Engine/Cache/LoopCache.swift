@@ -31,6 +31,8 @@ package final class LoopCache {
     /// Whether a read has found a collection's line. Until then a miss is spared the second look.
     var hasMetCollection = false
     var counts = LoopCacheCounts()
+    /// How often each shard is known to have forgotten fences.
+    var fenceLosses: [ShardID: UInt64] = [:]
     /// The tick that the hits since the last `hitTime` give their lines.
     var hitTick: UInt64 = 0
     private var isShedding = false

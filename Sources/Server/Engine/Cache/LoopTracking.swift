@@ -56,7 +56,7 @@ final class LoopTracking {
         cache.followed.withLock { followed in
             followed[number] = own
             let all = PrefixSubscription.covering(followed.values.flatMap { $0 })
-            for stripe in stripes { stripe.requestor.withLock { $0.subscriber.want(all, withCauses: true) } }
+            for stripe in stripes { stripe.requestor.withLock { $0.subscriber.want(all) } }
         }
         loop.cache.wakeRequestors()
     }

@@ -16,13 +16,13 @@ struct PageWalk {
     private let first: UInt64
     private var keys: [CacheKey] = []
 
-    /// Returns nil if the cursor is none of this cluster's.
-    init?(from cursor: UInt64, count: Int, slots: Int) {
+    /// A cursor that is none of this cluster's begins a walk, since one that ended would look complete.
+    init(from cursor: UInt64, count: Int, slots: Int) {
         cursors = ScanCursors(slots: slots)
-        guard let start = cursors.place(cursor) else { return nil }
-        slot = start.slot
-        place = start.place
-        first = cursor
+        let start = cursors.place(cursor)
+        slot = start?.slot ?? 0
+        place = start?.place ?? 0
+        first = start == nil ? 0 : cursor
         self.count = max(0, min(count, Int(CacheQuery.maxScanCount)))
     }
 

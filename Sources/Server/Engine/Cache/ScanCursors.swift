@@ -4,10 +4,10 @@ import SynclineReplica
 
 /// A client's cursors of `SCAN`: the slot, and below it the place where the walk goes on there.
 ///
-/// They are below 2^53, because clients in JavaScript keep them as numbers, which are exact only so far. With many
-/// slots that leaves a place fewer bits than its shard has for it, so it is rounded down: keys may come twice.
+/// They have 14 digits at most, because Lua's `tostring` rounds a longer number. That leaves a place fewer bits than
+/// its shard has for it, so it is rounded down: keys may come twice.
 package struct ScanCursors {
-    package static let bits = 53
+    package static let bits = 46
 
     private let slots: UInt64
     /// Bits of a place; one more above them tells places in the backing store (Redis) from those in the shard's store.

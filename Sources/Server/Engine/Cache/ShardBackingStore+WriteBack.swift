@@ -57,7 +57,7 @@ extension ShardBackingStore {
                 key: entry.key,
                 version: entry.version,
                 value: entry.value,
-                remaining: entry.expiresAt == 0 ? nil : entry.expiresAt - min(stamp, entry.expiresAt)
+                remaining: entry.expiresAt == 0 ? nil : Expiry.time(of: Expiry.left(until: entry.expiresAt, at: stamp))
             )
         }
         // Each on its own, so that a slow one does not hold up the next write of another key.

@@ -97,6 +97,7 @@ package final class ShardLoop: @unchecked Sendable {
         var routing = context.configuration.router
         routing.origin = context.directory.newOrigin()
         router = Router(configuration: routing)
+        router.ordersPublishes = context.map.isUpgraded
         pace = TurnPace(interval: context.configuration.tickInterval)
         var log = context.log
         log[metadataKey: "loop"] = "\(index)"

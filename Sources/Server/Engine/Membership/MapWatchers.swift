@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Synchronization
-import SynclinePlacementCore
+package import SynclinePlacementCore
 
 /// Whoever wants to hear of each new cluster map adds a closure here. They are called on the first loop.
 final class MapWatchers: Sendable {
@@ -20,5 +20,13 @@ final class MapWatchers: Sendable {
 
     func tell(_ old: ClusterMap, _ new: ClusterMap) {
         for watcher in table.withLock({ Array($0.watchers.values) }) { watcher(old, new) }
+    }
+}
+
+extension NodeContext {
+    /// Shows the present map and each later one, for as long as the node runs. An older one may come after a newer.
+    package func followMap(_ sink: @escaping @Sendable (ClusterMap) -> Void) {
+        _ = mapWatchers.add { sink($1) }
+        sink(map)
     }
 }

@@ -122,6 +122,21 @@ extension NodeCaller {
         }
     }
 
+    /// Returns the version of the map that has the choice, or nil if the cluster cannot keep one yet.
+    package func choose(_ kinds: KeyEventKinds) async throws(Problem) -> UInt64? {
+        try accessContext.require([.wholeCache], for: "CONFIG SET")
+        guard administration.map.isUpgraded else { return nil }
+        let response = await administration.change(.chooseKeyEvents(kinds.rawValue))
+        guard case .cluster(.done(let version)) = response else {
+            throw Problem(AdministrationError.notChanged(response))
+        }
+        accessContext.record("CONFIG SET", [.wholeCache], nil)
+        return version
+    }
+
+    /// Whether some member may still run 0.14.0.
+    package var isUpgrading: Bool { administration.map.isAtPreviousLevel }
+
     package func growth(_ status: NodeStatus) async -> ClusterGrowth {
         let silent = Set(status.members.filter { !$0.isSelf && !$0.isConnected }.map(\.name))
         let leads = await administration.leaders(of: status.map.busyShards)
@@ -202,6 +217,8 @@ package struct NodeRequests: Sendable {
         self.administration = administration
         self.activity = activity
     }
+
+    package var isUpgraded: Bool { administration.map.isUpgraded }
 
     package func caller(_ accessContext: AccessContext) -> NodeCaller {
         NodeCaller(accessContext, administration, activity: activity)

@@ -123,7 +123,12 @@ final class LeaderAttempt: Batch {
     private func run(on keys: any LeaderKeys, encodes: Bool) -> BatchOutcome? {
         // Room for more keys than are needed would soon be one of the allocator's large and slow blocks.
         let expected = min(body.transaction.requests.count + (body.programs.isEmpty ? 0 : 3), 1_024)
-        var overlay = TransactionOverlay(on: keys, keys: expected, encryption: encryption)
+        var overlay = TransactionOverlay(
+            on: keys,
+            keys: expected,
+            encryption: encryption,
+            wantsEvents: keys.wantsEvents
+        )
         body.restart()
         body.work = 0
         result = body.failedCheck(on: &overlay)
@@ -132,7 +137,8 @@ final class LeaderAttempt: Batch {
         result = ending
         var writer = ByteWriter()
         if encodes { ending.encode(asAnswerInto: &writer) }
-        return BatchOutcome(keys: overlay.keysForLeader(), answer: writer.bytes)
+        let events = overlay.events.isOn ? overlay.allEvents : nil
+        return BatchOutcome(keys: overlay.keysForLeader(), answer: writer.bytes, events: events)
     }
 
     /// A pipeline ends early where it has used half of a bound, so that its next command still fits.

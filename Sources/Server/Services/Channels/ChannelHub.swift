@@ -86,6 +86,8 @@ package final class ChannelHub: Sendable {
     private static let maxWaitingBytes = TransactionLimits.bytes + 16 << 20
 
     package let metrics: CollectionMetrics
+    package let keyEvents = KeyEventChoice()
+    let waiters: WaiterBoard
     private let peers: (any RelayPeers)?
     private let origin: UInt64
     private let state = Mutex(State())
@@ -99,6 +101,7 @@ package final class ChannelHub: Sendable {
         self.origin = origin
         self.peers = peers
         self.metrics = metrics
+        waiters = WaiterBoard(peers: peers, origin: origin)
     }
 
     // MARK: The start
@@ -205,7 +208,7 @@ package final class ChannelHub: Sendable {
         let ended = Completion(finish, eventLoop: loop)
         let finished = state.withLock { state -> UInt64? in
             let prompt = tellAll(peers?.reachable ?? [], in: &state) { .question(ticket: $0, question) }
-            let own = state.table.answer(question)
+            let own = answer(question, in: state)
             // PUBLISH never fails or waits long because of its count.
             if case .receivers = question { return poll(prompt, adding: own, for: ended, in: &state) }
             guard let peers, case let awaited = peers.awaited, !awaited.isEmpty else {
@@ -218,6 +221,11 @@ package final class ChannelHub: Sendable {
             return nil
         }
         if let finished { end(finished) }
+    }
+
+    private func answer(_ question: ChannelQuestion, in state: State) -> ChannelReport {
+        guard case .keyEvents(let version) = question else { return state.table.answer(question) }
+        return ChannelReport(counts: [keyEvents.isInEffect(from: version) ? 0 : 1])
     }
 
     /// Goes on waiting for the silent nodes, except for those that have lost their leases and links meanwhile.
@@ -245,7 +253,7 @@ package final class ChannelHub: Sendable {
         case .patterns: return .count(UInt64(names.count))
         case .channels:
             return .scripted(.array(names.filter { login.may(Permission(.read, .channel, $0)) }.map { .bulk($0) }))
-        case .receivers: return .count(UInt64(clamping: report.counts[0]))
+        case .receivers, .keyEvents: return .count(UInt64(clamping: report.counts[0]))
         case .subscribers(let channels, _):
             return .scripted(.array(zip(channels, report.counts).flatMap { [.bulk($0), .integer(Int64($1))] }))
         }
@@ -375,7 +383,10 @@ package final class ChannelHub: Sendable {
             peers?.send(ChannelNote.report(ticket: ticket, bytes: bytes.count, report).encoded, to: node)
         }
         switch try? ChannelNote(decoding: &reader) {
+        case .waiting(let ticket, let lanes, let weight): waiters.add(ticket, at: node, lanes: lanes, weight: weight)
+        case .left(let ticket): waiters.remove(ticket)
         case .greeting(let origin, let published):
+            waiters.forget(node)
             state.withLock { state in
                 let heard = state.peers[node]?.heard.flatMap { $0.origin == origin ? $0.number : nil } ?? 0
                 if published != heard, state.opening == nil { noteGap(in: state) }
@@ -388,7 +399,7 @@ package final class ChannelHub: Sendable {
                 state.peers[node]?.heard?.number = number
                 answer(ticket, with: deliver(message, in: &state))
             }
-        case .question(let ticket, let question): answer(ticket, with: state.withLock { $0.table.answer(question) })
+        case .question(let ticket, let question): answer(ticket, with: state.withLock { self.answer(question, in: $0) })
         case .report(let ticket, let confirmed, let report):
             let isComplete = state.withLock { state in
                 let peer = state.peers[node] ?? Peer()
@@ -409,6 +420,7 @@ package final class ChannelHub: Sendable {
     private func greet(_ node: NodeID, in state: inout State) {
         state.peers[node] = Peer(heard: state.peers[node]?.heard)
         peers?.send(ChannelNote.greeting(origin: origin, published: state.published).encoded, to: node)
+        waiters.introduce(to: node)
         askAgain(node, in: &state)
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
 package import SynclinePrimitives
 
 package struct ChannelMessage: Sendable, Equatable {
@@ -23,6 +24,8 @@ package enum ChannelQuestion: Sendable, Equatable {
     case patterns
     /// The number that PUBLISH would return.
     case receivers(Topic)
+    /// The number of nodes that do not yet give the keyspace events that the map of this version has chosen.
+    case keyEvents(version: UInt64)
 }
 
 /// A channel or a pattern of channels.
@@ -76,6 +79,9 @@ enum ChannelNote: ByteCodable {
     case question(ticket: UInt64, ChannelQuestion)
     /// The answer to either, with the length of the note that it confirms.
     case report(ticket: UInt64, bytes: Int, ChannelReport)
+    /// A client of the sender has begun or ceased to wait. Neither is answered.
+    case waiting(WaitingList.Ticket, lanes: [UInt64], weight: Int)
+    case left(WaitingList.Ticket)
 
     var encoded: [UInt8] {
         var writer = ByteWriter()
@@ -93,7 +99,11 @@ enum ChannelNote: ByteCodable {
         case .question(let ticket, .subscribers(let channels, let areSharded)):
             writer.put(Byte(areSharded ? 9 : 4), ticket, channels.map(Blob.init))
         case .question(let ticket, .receivers(let topic)): writer.put(Byte(10), ticket, Blob(topic.name), topic.kind)
+        case .question(let ticket, .keyEvents(let version)): writer.put(Byte(11), ticket, version)
         case .question(let ticket, .patterns): writer.put(Byte(5), ticket)
+        case .waiting(let ticket, let lanes, let weight):
+            writer.put(Byte(12), ticket.time, ticket.origin, lanes, UInt64(weight))
+        case .left(let ticket): writer.put(Byte(13), ticket.time, ticket.origin)
         case .report(let ticket, let bytes, let report):
             writer.put(Byte(6), ticket, UInt64(bytes), report.counts, report.names?.map(Blob.init))
         }
@@ -113,6 +123,7 @@ enum ChannelNote: ByteCodable {
             self = try .question(ticket: reader.read(), .channels(KeyPattern(reader.channel()), areSharded: tag == 8))
         case 4, 9: self = try .question(ticket: reader.read(), .subscribers(reader.channels(), areSharded: tag == 9))
         case 10: self = try .question(ticket: reader.read(), .receivers(Topic(reader.channel(), reader.read())))
+        case 11: self = try .question(ticket: reader.read(), .keyEvents(version: reader.read()))
         case 5: self = try .question(ticket: reader.read(), .patterns)
         case 6:
             self = try .report(
@@ -120,6 +131,13 @@ enum ChannelNote: ByteCodable {
                 bytes: reader.count(limit: .max, "note"),
                 ChannelReport(counts: reader.read(), names: reader.bool() ? reader.channels() : nil)
             )
+        case 12:
+            self = try .waiting(
+                WaitingList.Ticket(time: reader.read(), origin: reader.read()),
+                lanes: reader.list(limit: CollectionWait.maxKeys, "keys"),
+                weight: reader.count(limit: .max, "members")
+            )
+        case 13: self = try .left(WaitingList.Ticket(time: reader.read(), origin: reader.read()))
         default: throw .unknownTag(what: "note about channels", value: UInt64(tag))
         }
     }

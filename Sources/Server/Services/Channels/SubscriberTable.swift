@@ -32,6 +32,8 @@ package final class Subscriber: Sendable {
         receiver = NIOLoopBound(receive, eventLoop: loop)
     }
 
+    var loop: any EventLoop { receiver.eventLoop }
+
     /// Calls `work` on its loop, after that has read its sockets.
     func takeTurn(_ work: @escaping @Sendable () -> Void) {
         receiver.eventLoop.execute { [budget, loop = receiver.eventLoop] in budget.turns(on: loop).take(work) }
@@ -167,6 +169,7 @@ struct SubscriberTable {
                 counts: asked.map { channels[Topic($0, areSharded ? .shardChannel : .channel)]?.count ?? 0 }
             )
         case .receivers(let topic): return ChannelReport(counts: [visitReceivers(of: topic) { _, _ in }])
+        case .keyEvents: break
         case .patterns: names = patterns.keys.map(\.name)
         case .channels(let pattern, let areSharded):
             var steps = 16 * KeyFilter.steps

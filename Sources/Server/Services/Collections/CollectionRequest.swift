@@ -41,6 +41,8 @@ package struct CollectionRequest: Sendable, Equatable {
 }
 
 extension CacheRequest {
+    var readsGroups: Bool { if case .collections(let request) = self { request.program.readsGroups } else { false } }
+
     package var isPop: Bool {
         switch self {
         case .write(_, .collection(let operation), _): operation.isPop
@@ -105,16 +107,17 @@ extension CacheService {
         if case .popFirst(let pop) = request.program {
             return popFirst(of: request.keys, by: pop, for: host, completion: completion)
         }
-        if request.keys.count == 1, case .each(let operations) = request.program, operations[0].isWrite {
-            return write(request.keys[0], .collection(operations[0]), CacheWriteOptions()) { written in
-                guard case .answered(.collection(let answer, _), _) = written else {
-                    return completion(CacheResult(written))
-                }
-                completion(.collected([answer], keys: request.keys))
-            }
-        }
         let transact = {
             self.run(RequestTransaction(requests: [.collections(request)]), host, isUse: isUse, completion)
+        }
+        if request.keys.count == 1, case .each(let operations) = request.program, operations[0].isWrite {
+            return write(request.keys[0], .collection(operations[0]), CacheWriteOptions()) { written in
+                switch written {
+                case .answered(.collection(.refused(let refusal), _), _) where refusal.needsProgram: transact()
+                case .answered(.collection(let answer, _), _): completion(.collected([answer], keys: request.keys))
+                default: completion(CacheResult(written))
+                }
+            }
         }
         guard let operation = request.loneRead else { return transact() }
         let key = request.keys[0]

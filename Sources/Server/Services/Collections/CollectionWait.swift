@@ -6,7 +6,8 @@ import SynclineLoopSupport
 import SynclinePorts
 import SynclinePrimitives
 
-/// One blocking command. It makes ordinary attempts, and sleeps in the loop's `WaitingRoom` between them.
+/// One blocking command. It makes ordinary attempts, and sleeps in the loop's `WaitingRoom` between them. It leaves
+/// to earlier waiters, at any node, what those may take.
 package final class CollectionWait {
     package static let maxKeys = 1_024
     /// What it takes to wait for a key, beyond its name.
@@ -31,6 +32,10 @@ package final class CollectionWait {
     private var hasLostClient = false
     private var reservation = Reservation()
     private var onFirstSleep: (() -> Void)?
+    private var turn: WaitingTurn?
+    /// The keys whose members its last attempt has left to earlier waiters, and whether one of those has gone since.
+    private var yielded: [CacheKey] = []
+    private var hasMovedUp = false
     /// The work that is next. Answers that come at once must not nest.
     private var next: (() -> Void)?
     private var isDriving = false
@@ -72,8 +77,9 @@ package final class CollectionWait {
             return end(.failed(Problem(error)))
         }
         if let timeout = request.timeout.take(), (1...Self.longestMilliseconds).contains(timeout) {
-            timer = service.loop.assumeIsolated().scheduleTask(in: .milliseconds(Int64(timeout))) { self.cancel() }
+            timer = service.loop.assumeIsolated().scheduleTask(in: .milliseconds(Int64(timeout))) { self.timeOut() }
         }
+        turn = WaitingTurn(of: request, type: type, on: host.channels?.waiters)
         attempt(from: 0)
     }
 
@@ -88,6 +94,17 @@ package final class CollectionWait {
         ending = result
         if PlantedServiceBug.timeoutDropsPop.isPlanted { end(result) }
         if isAsleep { end(result) }
+    }
+
+    /// The waiters before it may have gone without its knowing, so it takes what is still there.
+    private func timeOut() {
+        guard !yielded.isEmpty || !isAsleep, turn != nil else { return cancel() }
+        turn?.leave()
+        turn = nil
+        let wasAsleep = exchange(&isAsleep, with: false)
+        hasMovedUp = true
+        cancel()
+        if wasAsleep { attempt(from: 0) }
     }
 
     /// Ends the wait, and puts back what a pop that is under way takes.
@@ -108,6 +125,7 @@ package final class CollectionWait {
         isAsleep = false
         timer.take()?.cancel()
         reservation = Reservation()
+        turn?.leave()
         room.remove(self)
         completion(result)
     }
@@ -115,6 +133,7 @@ package final class CollectionWait {
     // MARK: Attempts
 
     private func attempt(from first: Int) {
+        if first == 0 { (yielded, hasMovedUp) = ([], false) }
         next = { self.look(at: first) }
         guard !exchange(&isDriving, with: true) else { return }
         while let step = next.take() { step() }
@@ -123,20 +142,70 @@ package final class CollectionWait {
 
     private func look(at position: Int) {
         guard position < keys.count else { return sleep() }
-        guard type != .stream, !room.flowing.contains(keys[position]) else { return take(at: position) }
+        guard type != .stream else { return lookAtStreams() }
+        guard !room.flowing.contains(keys[position]) || turn?.isFirst(at: position) == false else {
+            return take(at: position)
+        }
         service.perform(.read(keys[position]), keepsValues: false, isLookup: false) { [self] in
             guard case .read(let read) = $0 else { return end($0) }
             // As in Redis, a key that gets another type does not end a wait.
             let isWorthTrying = place == nil ? read.value != nil : read.collection?.type == type
-            if isWorthTrying, !hasLostClient { take(at: position) } else { attempt(from: position + 1) }
+            let members = read.collection?.type == type ? read.collection?.count : nil
+            guard isWorthTrying, !hasLostClient, !yields(at: position, members: members) else {
+                return attempt(from: position + 1)
+            }
+            take(at: position)
+        }
+    }
+
+    /// Only a group's lag tells whether its earlier consumers leave any entries.
+    private func lookAtStreams() {
+        guard let group, let turn, !keys.indices.contains(where: turn.isFirst) else { return take(at: 0) }
+        let question = CollectionOperation(.stream, .describe(StreamQuestion(.groups, of: group)))
+        perform(CollectionRequest(keys: keys, program: .each(keys.map { _ in question }))) { [self] result in
+            guard case .collected(let answers, _) = result else { return end(result) }
+            let isAllTaken = answers.indices.allSatisfy { position in
+                guard case .report(let report) = answers[position] else { return false }
+                return report.groups[0].lag == 0 || yields(at: position, members: report.groups[0].lag)
+            }
+            guard isAllTaken else { return take(at: 0) }
+            guard place == nil else { return sleep() }
+            perform(showingUp) { [self] in
+                if case .collected(let answers, _) = $0, !answers.contains(where: \.endsWait) {
+                    sleep()
+                } else {
+                    end($0)
+                }
+            }
+        }
+    }
+
+    /// - Parameter members: It is nil if only an attempt can tell.
+    private func yields(at position: Int, members: Int?) -> Bool {
+        guard let members, turn?.isFirst(at: position) == false else { return false }
+        let mustYield = turn?.mustYield(at: position, members: members, on: service.loop) { [weak self] in
+            self?.moveUp()
+        }
+        if mustYield == true { yielded.append(keys[position]) }
+        return mustYield == true
+    }
+
+    private func moveUp() {
+        guard !yielded.isEmpty else { return }
+        hasMovedUp = true
+        if exchange(&isAsleep, with: false) { attempt(from: 0) }
+    }
+
+    private func perform(_ request: CollectionRequest, completion: @escaping (CacheResult) -> Void) {
+        service.perform(request, by: host, isUse: true) { result in
+            if case .transacted(let done) = result { completion(done.results[0]) } else { completion(result) }
         }
     }
 
     private func take(at position: Int) {
         let key = keys[position]
         guard case .popFirst(let pop) = request.program else {
-            return service.perform(timely, by: host, isUse: true) { [self] result in
-                let answered = if case .transacted(let done) = result { done.results[0] } else { result }
+            return perform(timely) { [self] answered in
                 guard case .collected(let answers, _) = answered else { return end(answered) }
                 let hasFound = answers.contains(where: \.endsWait)
                 room.notePop(of: key, hasSucceeded: hasFound)
@@ -147,7 +216,7 @@ package final class CollectionWait {
         }
         guard position > 0 else { return take(by: pop, at: position) }
         // An earlier key may have got a member since it was looked at.
-        service.popFirst(of: Array(keys[...position]), by: pop, for: host) { [self] result in
+        service.popFirst(of: keys[...position].filter { !yielded.contains($0) }, by: pop, for: host) { [self] result in
             guard case .collected(let answers, let tried) = result else { return end(result) }
             switch answers.last {
             case .refused: take(by: pop, at: position)
@@ -185,9 +254,24 @@ package final class CollectionWait {
         let waited = Instant(service.loop.now).since(Instant(began)).milliseconds
         let later = reads.map { read in
             guard case .group(let name, let action) = read.action else { return read }
-            return CollectionOperation(.stream, .group(name, action.delayed(by: waited)))
+            let options = place != nil && read.isGroupRead ? read.options.union(.isRepeated) : read.options
+            return CollectionOperation(.stream, .group(name, action.delayed(by: waited)), options: options)
         }
         return CollectionRequest(keys: request.keys, program: .each(later))
+    }
+
+    /// A request that takes nothing, and only notes that the consumer has asked.
+    private var showingUp: CollectionRequest {
+        guard case .each(let reads) = request.program else { return request }
+        let empty = reads.map { read in
+            guard case .group(let name, .deliver(let consumer, _, _)) = read.action else { return read }
+            return CollectionOperation(
+                .stream,
+                .group(name, .redeliver(to: consumer, after: .last, count: 1)),
+                options: read.options
+            )
+        }
+        return CollectionRequest(keys: request.keys, program: .each(empty))
     }
 
     /// XREAD's `$` stands for the last id at its first look.
@@ -203,7 +287,9 @@ package final class CollectionWait {
     }
 
     private func sleep() {
+        if hasMovedUp, !yielded.isEmpty, !hasLostClient { return attempt(from: 0) }
         if let ending { return end(ending) }
+        turn?.join()
         isAsleep = true
         onFirstSleep.take()?()
         room.admit(self)

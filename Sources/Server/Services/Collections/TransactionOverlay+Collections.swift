@@ -77,6 +77,7 @@ extension TransactionOverlay {
             else { return nil }
             // A request cannot wait, so it is tried on a copy until it has all its answers.
             var trial = self
+            trial.events = EventLog(isOn: false)
             trial.consultations.isTrial = true
             _ = trial.perform(request)
             return trial.consultations.unanswered.first
@@ -103,11 +104,37 @@ extension TransactionOverlay {
         var keys = OverlayKeys(keys: request.keys)
         swap(&self, &keys.overlay)
         defer { swap(&self, &keys.overlay) }
+        let mark = keys.overlay.events.count
+        defer {
+            if keys.overlay.events.count > mark { request.program.nameEvents(in: &keys.overlay.events, since: mark) }
+        }
         let answers: [CollectionAnswer]
         do { answers = try request.program.advance(&progress, on: &keys) } catch { answers = [.refused(error)] }
         if progress.isUnfinished { keys.overlay.count(bytes: LoopTurns.bytes) }
         keys.overlay.consultations.progress = progress
         return keys.refusal.map { .failed(Problem($0)) } ?? .collected(answers, keys: request.keys)
+    }
+}
+
+extension CollectionProgram {
+    /// Gives the events of its operations the names and the order that they have in Redis.
+    fileprivate func nameEvents(in events: inout EventLog, since mark: Int) {
+        switch self {
+        case .each, .popFirst, .moveElement: break
+        case .moveMember: events.reverse(since: mark)
+        case .search(let search):
+            events.rename(since: mark, to: search.isByRadiusCommand ? .georadiusstore : .geosearchstore)
+        case .combine(let combination):
+            let isSet = combination.type == .set
+            let cause: ChangeCause =
+                switch combination.kind {
+                case _ where combination.range != nil: .zrangestore
+                case .union: isSet ? .sunionstore : .zunionstore
+                case .intersection: isSet ? .sinterstore : .zinterstore
+                case .difference: isSet ? .sdiffstore : .zdiffstore
+                }
+            events.rename(since: mark, to: cause)
+        }
     }
 }
 

@@ -41,7 +41,7 @@ package struct KeyDetails: Sendable {
         type = KeyType(read.collection?.type)
         bytes = key.bytes.count + (read.collection?.cost ?? value.count) + CacheEntry.overhead
         members = read.collection?.count
-        remaining = read.remaining
+        remaining = read.timeToLive
         guard let kind = read.collection?.type else {
             first = [Entry(value: value)]
             return

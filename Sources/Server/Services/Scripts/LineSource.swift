@@ -16,6 +16,8 @@ final class LineSource: KeySource {
 
     init(_ port: any CachePort) { self.port = port }
 
+    var today: UInt64 { port.today }
+
     func value(of key: CacheKey) -> LineData? {
         guard hits < Self.maxKeys, let read = port.held(key, maxBytes: room) else { return nil }
         hits += 1

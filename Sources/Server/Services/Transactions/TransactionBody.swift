@@ -177,7 +177,9 @@ final class TransactionBody {
     }
 
     private func add(_ result: CacheResult) {
-        if transaction.requests.count > 1, exceededLimit == nil { exceededLimit = limit(behind: result) }
+        if exceededLimit == nil, transaction.requests.count > 1 || transaction.requests[0].readsGroups {
+            exceededLimit = limit(behind: result)
+        }
         endScript()
         resultBytes += result.weight
         results.append(result)

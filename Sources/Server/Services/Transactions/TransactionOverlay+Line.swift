@@ -17,6 +17,8 @@ extension TransactionOverlay {
         var isUsed = false
         /// Whether the round's running member has used the key.
         var isTouched = false
+        /// Whether only the home can name the key's events.
+        var hasUnknownEvents = false
         /// The operations for the key's home, or nil unless the key is forwarded.
         var forwarded: [CacheOperation]?
         /// The home's result, known once the transaction has committed. Each answer is taken from it when its request
@@ -53,6 +55,7 @@ extension CacheOperation {
         switch self {
         case .remove: true
         case .set(_, .after(let milliseconds), _, _), .expire(.after(let milliseconds), _, _): milliseconds <= 0
+        case .set(_, .at, _, _), .expire(.at, _, _): true
         default: false
         }
     }

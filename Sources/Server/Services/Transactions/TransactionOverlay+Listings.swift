@@ -16,12 +16,12 @@ extension TransactionOverlay {
         guard let leader else { return nil }
         switch request {
         case .count(let database):
-            guard let count = leader.count(in: database) else { return nil }
+            guard let figures = leader.count(in: database) else { return nil }
             for key in replacedKeys(for: request) {
                 guard let read = leader.value(of: key) else { return nil }
                 learn(key, read)
             }
-            return .figures(KeyFigures(count: UInt64(count)))
+            return .figures(figures)
         case .keys(let pattern, let database):
             return leader.keys(in: database).flatMap { filter($0, pattern, isShown) }.map(CacheResult.keys)
         case .scan(let scan):

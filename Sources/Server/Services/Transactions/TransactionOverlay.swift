@@ -11,11 +11,11 @@ import SynclinePrimitives
 /// *forwarded* key go to its home as they are, so they meet no conflict. Their answers are known only after that has
 /// committed, when the requests are performed a second time.
 package struct TransactionOverlay {
-    private(set) var lines: [Line] = []
+    var lines: [Line] = []
     /// The bytes of the values that were read and of those that were changed.
     private(set) var bytes = 0
     /// Those among them of the largest collection that has got another name, which may exceed every other limit.
-    private(set) var renamedBytes = 0
+    var renamedBytes = 0
     private var touchedBytes = 0
     /// Whether the request that is being performed keeps its keys from eviction.
     private var isUse = false
@@ -33,7 +33,7 @@ package struct TransactionOverlay {
     private(set) var hasBeenWritten = false
     /// Whether the transaction or the round's running member has written, and whether any began by needing room.
     private var hasMemberWritten = false
-    private var beginsByAdding = false
+    var beginsByAdding = false
     /// The bytes that the lines take beside their values.
     private(set) var lineBytes = 0
     /// The changes of collections that the drafts keep for the commit.
@@ -42,6 +42,9 @@ package struct TransactionOverlay {
     /// The messages that leave after the commit, and their number at the savepoint.
     private var messages: [ChannelMessage] = []
     private var savedMessages = 0
+    var events: EventLog
+    /// Their number at the savepoint, and when the round's running member began.
+    private var savedEvents = (script: 0, member: 0)
     var consultations = Consultations()
     /// Whether a request has been given the members of a collection, which may be the names of keys.
     var hasListedMembers = false
@@ -54,9 +57,17 @@ package struct TransactionOverlay {
     /// Whether the source has lacked a key.
     private var hasMissed = false
 
-    init(encryption: EncryptingCachePort?) { self.encryption = encryption }
+    /// The wall clock, unless the source has it.
+    private var clock: (any DateSource)?
 
-    init(on source: any KeySource, keys: Int, encryption: EncryptingCachePort? = nil) {
+    init(encryption: EncryptingCachePort?, clock: (any DateSource)? = nil, wantsEvents: Bool = false) {
+        events = EventLog(isOn: wantsEvents)
+        self.encryption = encryption
+        self.clock = clock
+    }
+
+    init(on source: any KeySource, keys: Int, encryption: EncryptingCachePort? = nil, wantsEvents: Bool = false) {
+        events = EventLog(isOn: wantsEvents)
         self.encryption = encryption
         self.source = source
         lines.reserveCapacity(keys)
@@ -67,6 +78,8 @@ package struct TransactionOverlay {
 
     /// The source, if the transaction runs at its leader.
     package var leader: (any LeaderKeys)? { source as? any LeaderKeys }
+
+    var today: UInt64 { source?.today ?? clock?.today ?? 0 }
 
     var keys: [CacheKey] { places.keys }
     var usedKeys: [CacheKey] { ownKeys { $0.isUsed } }
@@ -99,7 +112,7 @@ package struct TransactionOverlay {
         return place
     }
 
-    private mutating func touch(_ key: CacheKey) -> Int {
+    mutating func touch(_ key: CacheKey) -> Int {
         let place = place(key)
         if journal != nil, !lines[place].isTouched {
             let before = lines[place]
@@ -190,6 +203,7 @@ package struct TransactionOverlay {
     mutating func save() {
         saved = [:]
         savedMessages = messages.count
+        savedEvents.script = events.count
     }
 
     /// What was seen since the savepoint stays a condition, because the error that follows depends on it.
@@ -199,6 +213,7 @@ package struct TransactionOverlay {
             lines[place].draft = draft
         }
         (saved, sweep) = (nil, nil)
+        events.drop(since: savedEvents.script)
         messages.removeLast(messages.count - savedMessages)
         consultations.dropRequest()
     }
@@ -208,6 +223,7 @@ package struct TransactionOverlay {
     /// - Parameter messages: What it has published, if it is performed a second time.
     mutating func beginMember(messages: [ChannelMessage] = []) {
         journal = []
+        savedEvents.member = events.count
         hasMemberWritten = false
         lookups = KeyLookups()
         self.messages = messages
@@ -227,6 +243,7 @@ package struct TransactionOverlay {
     }
 
     mutating func undoMember() {
+        if journal != nil { events.drop(since: savedEvents.member) }
         for (place, before) in journal.take() ?? [] {
             bytes += before.draft.changedBytes - lines[place].draft.changedBytes
             lines[place] = before
@@ -269,39 +286,7 @@ package struct TransactionOverlay {
         !operation.isOfCollection && operation.storedBytes > valueBytes(key)
     }
 
-    private mutating func perform(_ move: CacheMove) -> CacheResult {
-        let source = look(move.source)
-        guard source.value != nil || move.keepsSource || move.source.database != move.target.database else {
-            return .failed(Problem(.invalid, "no such key"))
-        }
-        guard let value = source.value, move.source != move.target else {
-            return .written(source.value != nil && move.replacesTarget ? .done : .notDone, version: .zero)
-        }
-        let expiry = source.remaining.map { ExpiryChange.after(Int64(clamping: $0)) } ?? .never
-        var operation = CacheOperation.set(value: value, expiry: expiry, condition: .always, wantsOld: false)
-        guard move.replacesTarget || look(move.target).value == nil else { return .written(.notDone, version: .zero) }
-        if let collection = source.collection {
-            guard collection.bytes <= TransactionLimits.bytes || !move.keepsSource else {
-                return .failed(Problem(CacheRefusal.operationTooLong))
-            }
-            let place = touch(move.source)
-            _ = consultations.settle(nil, of: move.source, in: &lines[place].draft)
-            guard let whole = lines[place].draft.current.collection, !whole.isStub else { return .failed(.unanswered) }
-            operation = .setCollection(whole.value, expiry: expiry)
-            if !move.keepsSource { renamedBytes = max(renamedBytes, whole.value.bytes) }
-        }
-        let wasAdding = beginsByAdding
-        let original = lines[touch(move.source)].draft
-        let written = write(move.target, operation)
-        if written.answer == .done { lines[touch(move.target)].draft.derive(from: original, of: move.source) }
-        if !move.keepsSource { beginsByAdding = wasAdding }
-        if written.answer == .done, !move.keepsSource {
-            _ = write(move.source, .remove(condition: .always, wantsOld: false))
-        }
-        return Self.result(written)
-    }
-
-    private static func result(_ written: CacheWritten) -> CacheResult {
+    static func result(_ written: CacheWritten) -> CacheResult {
         if case .refused(let refusal) = written.answer { return .failed(Problem(refusal)) }
         return .written(written.answer, version: written.version)
     }
@@ -382,8 +367,11 @@ package struct TransactionOverlay {
             let told = consultations.settle(inner, of: key, in: &draft)
         {
             answer = told
+            if events.isOn { noteEvents(of: inner, answered: told, at: place, leavesKey: draft.current.value != nil) }
         } else {
-            answer = draft.carryOut(operation, valueBytes: valueBytes(key)).answer
+            let done = draft.carryOut(operation, valueBytes: valueBytes(key), today: today, wantsEvents: events.isOn)
+            answer = done.answer
+            if let causes = done.events { events.note(causes, of: key) }
         }
         bytes += draft.changedBytes - before
         touchedBytes += draft.current.value?.count ?? 0
@@ -428,16 +416,6 @@ package struct TransactionOverlay {
         guard hasBeenWritten || evenWithoutWrites else { return nil }
         let all = steps
         return evenWithoutWrites || all.contains { !$0.operations.isEmpty } ? all : nil
-    }
-
-    var steps: [TransactionStep] {
-        lines.compactMap { line in
-            let operations = line.operations
-            guard line.isSeen, let base = line.base else {
-                return operations.isEmpty ? nil : TransactionStep(line.key, operations)
-            }
-            return TransactionStep(line.key, if: base.value == nil ? .absent : .version(base.version), operations)
-        }
     }
 
     var conditionsOnAllReads: [TransactionStep] {

@@ -32,7 +32,7 @@ final class TransactionRunner {
 
     init(port: any CachePort, encryption: EncryptingCachePort?) {
         self.port = port
-        overlay = TransactionOverlay(encryption: encryption)
+        overlay = TransactionOverlay(encryption: encryption, clock: port, wantsEvents: port.takesEvents)
     }
 
     var isHolding: Bool { hold != nil }
