@@ -301,18 +301,33 @@ package enum CacheReadResult: Sendable, Equatable {
 }
 
 package struct CacheWriteOptions: Sendable, Equatable {
+    /// Few writes have these, and all options are copied often, so they share one reference.
+    private enum Extras: Sendable, Equatable {
+        case none
+        indirect case some(CacheLockGuard?, [ChangeCauses])
+    }
+
     /// Nil: as the key's namespace or the cluster says.
     package var durability: CacheDurability?
-    /// Done only while this is the lock's latest token.
-    package var lock: CacheLockGuard?
     package var timeout: Interval?
-    /// The keyspace events of the commands that the write sums up, if the port `takesEvents`.
-    package var events: [ChangeCauses] = []
+    private var extras = Extras.none
 
     package init(durability: CacheDurability? = nil, lock: CacheLockGuard? = nil, timeout: Interval? = nil) {
         self.durability = durability
-        self.lock = lock
         self.timeout = timeout
+        if let lock { extras = .some(lock, []) }
+    }
+
+    /// Done only while this is the lock's latest token.
+    package var lock: CacheLockGuard? {
+        get { if case .some(let lock, _) = extras { lock } else { nil } }
+        set { extras = newValue == nil && events.isEmpty ? .none : .some(newValue, events) }
+    }
+
+    /// The keyspace events of the commands that the write sums up, if the port `takesEvents`.
+    package var events: [ChangeCauses] {
+        get { if case .some(_, let events) = extras { events } else { [] } }
+        set { extras = lock == nil && newValue.isEmpty ? .none : .some(lock, newValue) }
     }
 }
 

@@ -4,7 +4,7 @@ import SynclineCollectionCore
 /// Operations on one key, one after the other, in one entry of the log.
 struct OperationRun {
     private(set) var current: CacheCurrent
-    /// The events of each operation that has any, or that has changed the key.
+    /// The events of each operation of a payload that has any, or that has changed the key.
     private(set) var causes: [ChangeCauses] = []
     private var last = CacheEffect.none
     /// The sum of the changes of a collection, as one element or none.
@@ -45,7 +45,8 @@ struct OperationRun {
         var room = Self.sharedAnswerBytes
         func outcome(of operation: CacheOperation) -> CacheOutcome {
             guard room >= 0 else { return CacheOutcome(.refused(.answerTooLong), current.version) }
-            let outcome = carryOut(operation)
+            let (outcome, own) = carryOut(operation)
+            if let own { causes.append(own) }
             switch outcome.answer {
             case .collection(.members(let members), _), .collection(.claimed(let members, _, _), _):
                 room -= members.bytes
@@ -56,32 +57,32 @@ struct OperationRun {
         return (payload.earlier.map(outcome), outcome(of: payload.operation))
     }
 
-    mutating func carryOut(_ operation: CacheOperation) -> CacheOutcome {
+    /// Also returns its events, if they are wanted and it has any or has changed the key.
+    mutating func carryOut(_ operation: CacheOperation) -> (outcome: CacheOutcome, causes: ChangeCauses?) {
         let change = operation.evaluate(current, now: now, origin: origin)
         // It has no collection, which is changed in place only while nobody else refers to it.
         let before =
             wantsCauses ? CacheCurrent(value: current.value, version: .zero, expiresAt: current.expiresAt) : nil
-        var applied: CollectionChange?
+        var sideEffects: ChangeCauses = []
         switch change.effect {
         case .none:
             let hasKey = before?.value != nil && before?.isExpired(now) == false
-            if let idle = ChangeCauses(ofIdle: operation, answer: change.answer, hasKey: hasKey) { causes.append(idle) }
-            return CacheOutcome(change.answer, current.version)
+            let idle = hasKey ? ChangeCauses(ofIdle: operation, answer: change.answer, hasKey: true) : nil
+            return (CacheOutcome(change.answer, current.version), idle)
         case .store(let value, let expiresAt):
             current = CacheCurrent(value: value, version: next, expiresAt: expiresAt)
         case .remove: current = CacheCurrent(value: nil, version: next)
         case .edit(var edit):
             edit.inverses = current.apply(edit)
             current.version = next
-            if wantsCauses { applied = edit }
+            if wantsCauses { sideEffects = ChangeCauses(sideEffectsOf: edit.edits, inverses: edit.inverses) }
             if edited.isEmpty { edited = [edit] } else { edited[0].append(edit) }
         }
         last = current.value == nil ? .remove : change.effect
-        if wantsCauses {
-            let own = ChangeCauses(of: operation, leavesKey: current.value != nil, edit: applied)
-            causes.append(own.meeting(before, at: now))
-        }
         next.minor += 1
-        return CacheOutcome(change.answer, current.version)
+        let outcome = CacheOutcome(change.answer, current.version)
+        guard wantsCauses else { return (outcome, nil) }
+        let own = ChangeCauses(of: operation, leavesKey: current.value != nil, sideEffects: sideEffects)
+        return (outcome, own.meeting(before, at: now))
     }
 }

@@ -6,6 +6,8 @@ import SynclineCollectionCore
 struct StepEvaluation {
     private(set) var outcomes: [StepOutcome] = []
     private(set) var changes: [KeyChange] = []
+    /// The events of those changes, or nil if they are not wanted.
+    private(set) var events: [ChangedKey]?
     /// The bytes that the changes add to a store.
     private(set) var growth = 0
     private(set) var hasMetLimit = false
@@ -14,7 +16,6 @@ struct StepEvaluation {
     private let version: CacheVersion
     private let now: UInt64
     private let origin: UInt64
-    private let wantsCauses: Bool
 
     /// - Parameters:
     ///   - version: every key that changes gets it.
@@ -23,12 +24,13 @@ struct StepEvaluation {
         self.version = version
         self.now = now
         self.origin = origin
-        self.wantsCauses = wantsCauses
+        events = wantsCauses ? [] : nil
     }
 
     mutating func reserve(steps: Int) {
         outcomes.reserveCapacity(steps)
         changes.reserveCapacity(steps)
+        events?.reserveCapacity(steps)
     }
 
     /// Returns why the whole transaction fails, or nil if the step has its outcome.
@@ -39,12 +41,18 @@ struct StepEvaluation {
         var current = current
         if step.defersExpiry, current.isExpired(now) { current.expiresAt = now &+ 1 }
         guard step.condition.isMet(by: current, now: now) else { return .conflict(step.key) }
-        var run = OperationRun(current, version, now, origin: origin, wantsCauses: wantsCauses && step.events == nil)
+        var run = OperationRun(current, version, now, origin: origin, wantsCauses: events != nil && step.events == nil)
+        var isAnnounced = false
         var answers: [CacheAnswer] = []
         answers.reserveCapacity(step.operations.count)
-        for operation in step.operations {
+        for (place, operation) in step.operations.enumerated() {
             let before = run.current.version
-            let outcome = run.carryOut(operation)
+            let (outcome, causes) = run.carryOut(operation)
+            if let causes {
+                let isRest = place == 0 && step.continuesCommand
+                events?.append(ChangedKey(step.key, causes: isRest ? causes.intersection(ChangeCauses(.del)) : causes))
+                isAnnounced = true
+            }
             answers.append(outcome.answer)
             if case .collection(.refused(let refusal), _) = outcome.answer, refusal.isLimit { hasMetLimit = true }
             answerBytes += outcome.answer.valueBytes
@@ -56,9 +64,10 @@ struct StepEvaluation {
         let effect = run.effect
         growth += run.current.cost(as: step.key) - current.cost(as: step.key)
         outcomes.append(StepOutcome(answers, effect == .none ? current.version : version))
-        var causes = wantsCauses ? step.events?.meeting(current, at: now) ?? run.causes : []
-        if step.continuesCommand, !causes.isEmpty { causes[0].formIntersection(ChangeCauses(.del)) }
-        changes.append(KeyChange(key: step.key, effect: effect, causes: causes))
+        if events != nil, !isAnnounced, effect.isChange || step.events?.isEmpty == false {
+            events?.append(step.key, causes: step.events ?? [], meeting: current, at: now)
+        }
+        changes.append(KeyChange(key: step.key, effect: effect))
         return nil
     }
 }
@@ -66,12 +75,6 @@ struct StepEvaluation {
 package struct KeyChange: Sendable, Equatable {
     var key: CacheKey
     var effect: CacheEffect
-    /// Only keyspace events need them, so a snapshot leaves them out.
-    var causes: [ChangeCauses]?
-
-    package static func == (one: KeyChange, other: KeyChange) -> Bool {
-        one.key == other.key && one.effect == other.effect
-    }
 }
 
 extension CacheCurrent {

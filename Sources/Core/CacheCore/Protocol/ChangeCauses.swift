@@ -46,13 +46,17 @@ package struct ChangeCauses: OptionSet, Sendable {
     }
 
     /// The events of an operation that has changed its key, except for those that `meeting` adds.
-    /// - Parameter edit: The change of a collection, with its inverses.
-    package init(of operation: CacheOperation, leavesKey: Bool, edit: CollectionChange? = nil) {
+    /// - Parameter sideEffects: What only the edits of a collection have shown.
+    package init(of operation: CacheOperation, leavesKey: Bool, sideEffects: ChangeCauses = []) {
         self = leavesKey || operation.isOfCollection ? operation.causes : []
         if !leavesKey { insert(Self(.del)) }
+        formUnion(contains(Self(.xadd)) ? sideEffects : sideEffects.subtracting(Self(.xtrim)))
+    }
+
+    init(sideEffectsOf edits: [CollectionEdit], inverses: [CollectionEdit]) {
         // A read or a claim by a new consumer ends with its creation.
-        if edit?.inverses.last?.removesConsumer == true { insert(Self(.xgroupCreateconsumer)) }
-        if contains(Self(.xadd)), edit?.edits.contains(where: \.removesRanks) == true { insert(Self(.xtrim)) }
+        self = Self(inverses.last?.removesConsumer == true ? .xgroupCreateconsumer : nil)
+        if edits.contains(where: \.removesRanks) { insert(Self(.xtrim)) }
     }
 
     /// Returns nil unless Redis gives an event for the operation although it has changed nothing.
@@ -100,7 +104,14 @@ package struct ChangedKey: Sendable, Equatable {
 extension [ChangedKey] {
     /// Adds one change for each command, and one without an event if there is none.
     mutating func append(_ key: CacheKey, causes: [ChangeCauses]) {
-        for one in causes.isEmpty ? [[]] : causes { append(ChangedKey(key, causes: one)) }
+        if causes.isEmpty { append(ChangedKey(key)) }
+        for one in causes { append(ChangedKey(key, causes: one)) }
+    }
+
+    mutating func append(_ key: CacheKey, causes: [ChangeCauses], meeting old: CacheCurrent, at now: UInt64) {
+        let first = count
+        append(key, causes: causes)
+        if !causes.isEmpty { self[first].causes = causes[0].meeting(old, at: now) }
     }
 }
 

@@ -18,16 +18,7 @@ extension CacheState {
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
             let isRemembered = run.changes.count > 1 && history?.wantsLocalRecords == true
             if isRemembered { remember(nil, with: [], run.changes) }
-            for change in run.changes {
-                self.change(
-                    change.effect,
-                    change.key,
-                    version,
-                    &effects,
-                    causes: change.causes,
-                    isRemembered: isRemembered
-                )
-            }
+            make(run.changes, giving: run.events, version, isRemembered: isRemembered, &effects)
         case .prepare(let id, let decider, let part):
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
             transactions.tables.prepared[id] = PreparedTransaction(decider: decider, pieces: [reserve(run, version)])
@@ -40,9 +31,7 @@ extension CacheState {
             guard !transactions.isBarred(id) || leavesOut(.lateDecision) else { return .commit(.abandoned) }
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
             remember(id, with: others, run.changes)
-            for change in run.changes {
-                self.change(change.effect, change.key, version, &effects, causes: change.causes, isRemembered: true)
-            }
+            make(run.changes, giving: run.events, version, isRemembered: true, &effects)
             transactions.tables.decided[id] = others
             effects.commit = id
         case .finish(let id, let isCommitted):
@@ -60,6 +49,23 @@ extension CacheState {
         case .redirect(let place): return .commit(.moved(place))
         }
         return .commit(.done(run.outcomes))
+    }
+
+    /// - Parameter events: Without them, each change gives what its effect shows.
+    private mutating func make(
+        _ changes: [KeyChange],
+        giving events: [ChangedKey]?,
+        _ version: CacheVersion,
+        isRemembered: Bool,
+        _ effects: inout CacheEffects
+    ) {
+        let isWanted = effects.wantsChanges
+        if isWanted, let events {
+            effects.changed += events
+            effects.wantsChanges = false
+        }
+        for one in changes { change(one.effect, one.key, version, &effects, isRemembered: isRemembered) }
+        effects.wantsChanges = isWanted
     }
 
     private mutating func prepare(
@@ -90,7 +96,7 @@ extension CacheState {
 
     private mutating func reserve(_ run: StepEvaluation, _ version: CacheVersion) -> PreparedTransaction.Piece {
         transactions.tables.growth += run.growth
-        return PreparedTransaction.Piece(version: version, changes: run.changes, growth: run.growth)
+        return PreparedTransaction.Piece(version: version, changes: run.changes, growth: run.growth, events: run.events)
     }
 
     private mutating func finish(_ id: TransactionID, isCommitted: Bool, _ effects: inout CacheEffects) {
@@ -104,9 +110,7 @@ extension CacheState {
             // A history has no room for what a large transaction replaces.
             if prepared.progress != nil { forgetHistory() }
         }
-        for change in piece.changes where counts {
-            self.change(change.effect, change.key, piece.version, &effects, causes: change.causes, isRemembered: true)
-        }
+        if counts { make(piece.changes, giving: piece.events, piece.version, isRemembered: true, &effects) }
         // It has all edits of its keys, which may be a million.
         if prepared.progress != nil { effects.discarded.append(piece) }
         prepared.progress?.outcome = counts

@@ -317,12 +317,7 @@ package struct CacheState: Sendable {
             if key == effects.copiedKey { noteCopied(effect, key, version, &effects) }
         }
         let expiring = store.expiringCount
-        guard store.apply(effect, to: key, hash: key.hash, at: version) else {
-            if effects.wantsChanges, !effect.isChange, let causes, !causes.isEmpty {
-                effects.changed.append(key, causes: causes)
-            }
-            return
-        }
+        guard store.apply(effect, to: key, hash: key.hash, at: version) else { return }
         report(
             key,
             causes ?? [ChangeCauses(of: effect)],

@@ -11,6 +11,8 @@ struct PreparedTransaction: Sendable {
         var changes: [KeyChange]
         /// The bytes that they will add to the store. Only admission reads it, so a snapshot leaves it out.
         var growth = 0
+        /// The keyspace events of the changes, which a snapshot leaves out too.
+        var events: [ChangedKey]?
     }
 
     /// How far a transaction in several pieces has got.
@@ -40,7 +42,8 @@ struct PreparedTransaction: Sendable {
     mutating func append(_ piece: Piece, isLast: Bool) {
         var piece = piece
         if !pieces.isEmpty, lastChange?.key == piece.changes.first?.key {
-            piece.changes[0].follow(pieces[pieces.count - 1].changes.removeLast())
+            piece.changes[0].effect.follow(pieces[pieces.count - 1].changes.removeLast().effect)
+            pieces[pieces.count - 1].moveEvents(of: piece.changes[0].key, to: &piece)
             if lastChange == nil { piece.growth += pieces.removeLast().growth }
         }
         pieces.append(piece)
@@ -76,12 +79,15 @@ struct PreparedTransaction: Sendable {
     }
 }
 
-extension KeyChange {
-    fileprivate mutating func follow(_ earlier: consuming KeyChange) {
-        var all = earlier.causes.take() ?? []
-        all += causes ?? []
-        causes = all
-        effect.follow(exchange(&earlier.effect, with: .none))
+extension PreparedTransaction.Piece {
+    /// Puts the events of its last key before those of the next piece. A key that fills many pieces is not copied.
+    fileprivate mutating func moveEvents(of key: CacheKey, to next: inout Self) {
+        guard var own = events.take() else { return next.events = nil }
+        let start = partitionPoint(to: own.count) { own[$0].key < key }
+        events = Array(own[..<start])
+        own.removeFirst(start)
+        own += next.events ?? []
+        next.events = own
     }
 }
 

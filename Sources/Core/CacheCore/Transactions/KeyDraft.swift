@@ -61,17 +61,15 @@ package struct KeyDraft {
         let change = evaluate(operation, origin: operation.namesDate ? today() : 0)
         // The home adds what follows from the stored value, which a draft may not know.
         let isNew = isChanged && current.value == nil
-        var applied: CollectionChange?
-        let (answer, isChange) = apply(change, of: operation, valueBytes: valueBytes) { edit, inverses in
-            guard wantsEvents else { return }
-            applied = edit
-            applied?.inverses = inverses
+        var sideEffects: ChangeCauses = []
+        let (answer, isChange) = apply(change, of: operation, valueBytes: valueBytes) { edits, inverses in
+            if wantsEvents { sideEffects = ChangeCauses(sideEffectsOf: edits, inverses: inverses) }
         }
         guard wantsEvents else { return (answer, isChange, nil) }
         guard isChange else {
             return (answer, false, ChangeCauses(ofIdle: operation, answer: answer, hasKey: current.value != nil))
         }
-        let events = ChangeCauses(of: operation, leavesKey: current.value != nil, edit: applied)
+        let events = ChangeCauses(of: operation, leavesKey: current.value != nil, sideEffects: sideEffects)
         return (answer, true, isNew ? events.creating : events)
     }
 
@@ -79,12 +77,12 @@ package struct KeyDraft {
         _ change: CacheChange,
         of operation: CacheOperation,
         valueBytes: Int,
-        showing show: (CollectionChange, _ inverses: [CollectionEdit]) -> Void
+        showing show: (_ edits: [CollectionEdit], _ inverses: [CollectionEdit]) -> Void
     ) -> (answer: CacheAnswer, isChange: Bool) {
         switch change.effect {
         case .edit(let edit) where keepsEffect:
             if !edit.isRelative { source = nil }
-            show(edit, current.apply(edit))
+            show(edit.edits, current.apply(edit))
             if edited.isEmpty { edited = [edit] } else { edited[0].append(edit) }
             isChanged = true
             return (change.answer, true)
@@ -95,7 +93,7 @@ package struct KeyDraft {
                 if isChanged { log.append(.delete) }
                 logBytes = 0
             }
-            show(edit, current.apply(edit))
+            show(edit.edits, current.apply(edit))
             note(operation, answered: change.answer)
             return (change.answer, true)
         case .none: return (change.answer, false)

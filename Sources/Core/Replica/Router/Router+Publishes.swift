@@ -218,15 +218,15 @@ extension Router {
 }
 
 extension Router.Shard {
-    /// Returns the latest earlier publish to the same queue that has no answer.
-    func publish(before later: Router.Pending) -> UInt64? {
+    /// Returns the latest publish to the queue that has no answer. It is mutating only so that the shard is not copied.
+    mutating func unanswered(upTo previous: UInt64?, to queue: UInt64) -> UInt64? {
         // Answers mostly come in order, so that all before an answered one are answered too.
-        guard let previous = later.follows, previous >= floor else { return nil }
-        guard pending[previous] == nil, case .queue(.publish(let own)) = later.request else { return previous }
+        guard let previous, previous >= floor else { return nil }
+        guard pending[previous] == nil else { return previous }
         var found: UInt64?
         for (earlier, request) in pending {
             guard earlier < previous else { break }
-            if case .queue(.publish(let other)) = request.request, other.queue == own.queue { found = earlier }
+            if request.queue == queue { found = earlier }
         }
         return found
     }

@@ -74,7 +74,8 @@ package struct Router: Sendable {
         /// Times it was sent on by a hint; a few are followed at once, then hints are taken with a pause.
         var hops = 0
         var lastReason: String?
-        /// The previous publish to its queue that had no answer.
+        /// The hash of a publish's queue, and the previous publish to it that had no answer.
+        var queue: UInt64?
         var follows: UInt64?
 
         init(_ caller: CallerToken, _ request: Request, deadline: Instant?) {
@@ -108,7 +109,7 @@ package struct Router: Sendable {
         var nextCheck = Instant.distantFuture
         var gathering = Gathering()
         /// The latest publish without an answer to each queue.
-        var lastPublishes = LookupTable<Name, UInt64>()
+        var lastPublishes = LookupTable<UInt64, UInt64>()
     }
 
     /// Numbers from here on are those of reads and renewals.
@@ -192,7 +193,8 @@ package struct Router: Sendable {
         if isMutation { shards[index].nextNumber += 1 } else { shards[index].nextRead += 1 }
         var pending = pending
         if case .queue(.publish(let publish)) = pending.request {
-            pending.follows = exchange(&shards[index].lastPublishes[publish.queue], with: number)
+            let queue = StableHash.point(of: publish.queue)
+            (pending.queue, pending.follows) = (queue, exchange(&shards[index].lastPublishes[queue], with: number))
         }
         if let deadline = pending.deadline { shards[index].nextCheck = min(shards[index].nextCheck, deadline) }
         if shards[index].parked == 0, let target = shards[index].leader {
@@ -350,7 +352,9 @@ package struct Router: Sendable {
             acknowledged: acknowledged,
             request: pending.request
         )
-        if ordersPublishes, pending.follows != nil { routed.follows = shards[shardIndex].publish(before: pending) }
+        if ordersPublishes, let queue = pending.queue {
+            routed.follows = shards[shardIndex].unanswered(upTo: pending.follows, to: queue)
+        }
         effects.send.append((target, routed))
     }
 
@@ -436,8 +440,8 @@ package struct Router: Sendable {
     ) {
         if pending.target == nil { shards[index].parked -= 1 }
         shards[index].pending[number] = nil
-        if case .queue(.publish(let publish)) = pending.request, shards[index].lastPublishes[publish.queue] == number {
-            shards[index].lastPublishes[publish.queue] = shards[index].publish(before: pending)
+        if let queue = pending.queue, shards[index].lastPublishes[queue] == number {
+            shards[index].lastPublishes[queue] = shards[index].unanswered(upTo: pending.follows, to: queue)
         }
         if !shards[index].unacknowledged.isEmpty {
             shards[index].unacknowledged.removeAll { $0.carrier == number }

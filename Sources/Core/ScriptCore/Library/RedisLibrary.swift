@@ -76,7 +76,7 @@ enum RedisLibrary {
         guard let level = lua.asNumber(lua[1]).map(Numbers.signed) else {
             throw try failure("First argument must be a number (log level).", lua)
         }
-        guard (0...3).contains(level) else { throw try failure("Invalid debug level.", lua) }
+        guard (0...3).contains(level) else { throw try failure("Invalid log level.", lua) }
         var message: [UInt8] = []
         for position in 2...lua.argumentCount where message.count < ScriptLimits.message {
             guard let bytes = lua.asBytes(lua[position]) else { continue }

@@ -11,6 +11,8 @@ struct BatchDrawer {
     var commands: CommandDrawer
     /// The commands that it must not send at present.
     var forbidden: [String] = []
+    /// The commands that have not succeeded yet, which chance alone would seldom exhaust.
+    var unserved: [String] = []
     var isFaultUnderWay = false
     private var hasFlushed = false
     /// The rows of the present phase. Commands meet each other far more often if there are few.
@@ -81,6 +83,8 @@ struct BatchDrawer {
         for rows in [Self.rows.filter { $0.type == creator.type }, general, Self.rows] {
             for _ in 0..<4 { favourites.append(commands.pick(rows)) }
         }
+        let due = Self.rows.filter { unserved.contains($0.name) && $0.type ?? creator.type == creator.type }
+        for _ in due.prefix(3) { favourites.append(commands.pick(due)) }
     }
 
     private mutating func pipelined(in scope: CommandDrawer.Scope, context: FixedContext) -> RedisBatch? {

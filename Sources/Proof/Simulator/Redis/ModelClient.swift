@@ -46,6 +46,7 @@ final class ModelClient {
             model.now = UInt64(call.wallTime)
             drawer.forbidden =
                 (users.mayFlushAll ? [] : ["FLUSHALL"]) + (pair + 1 < Self.databasePairs ? [] : ["FLUSHDB"])
+            drawer.unserved = users.unserved
             drawer.isFaultUnderWay = world.nemesis.activeCount > 0
             let isLast = world.phase == .healing
             // A member that is put back may create its key anew, without a time to live.

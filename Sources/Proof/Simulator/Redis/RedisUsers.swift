@@ -47,7 +47,7 @@ final class RedisUsers {
     private lazy var publisher = PipelinedPublisher(among: self)
     var flushes = FlushRule()
     /// The commands that have not succeeded yet.
-    private var unserved = FixedContext.dataCommands.map(\.name)
+    private(set) var unserved = FixedContext.dataCommands.map(\.name)
     private var lastTrouble = WorldTime.zero
     private var lastElection = WorldTime.zero
     private var knownElections: UInt64 = 0

@@ -6,14 +6,31 @@ import SynclinePrimitives
 /// What a transaction sends to the homes of its keys, with its keyspace events.
 extension TransactionOverlay {
     var steps: [TransactionStep] {
-        var named: [CacheKey: [ChangeCauses]] = [:]
-        for event in allEvents ?? [] { named[event.key, default: []].append(event.causes) }
-        return lines.compactMap { line in
-            var step = TransactionStep(line.key, line.operations)
-            if line.forwarded == nil, !line.hasUnknownEvents, !named.isEmpty { step.events = named[line.key] }
-            guard line.isSeen, let base = line.base else { return step.operations.isEmpty ? nil : step }
-            step.condition = base.value == nil ? .absent : .version(base.version)
-            return step
+        var steps = lines.map { line in
+            guard line.isSeen, let base = line.base else { return TransactionStep(line.key, line.operations) }
+            return TransactionStep(line.key, if: base.value == nil ? .absent : .version(base.version), line.operations)
+        }
+        if let events = allEvents, !events.isEmpty { name(events, in: &steps) }
+        steps.removeAll { $0.operations.isEmpty && $0.condition == .always }
+        return steps
+    }
+
+    /// Gives each line's step its events, unless they are just what the home makes of its only operation.
+    private func name(_ events: [ChangedKey], in steps: inout [TransactionStep]) {
+        var implied = [ChangeCauses?](repeating: nil, count: steps.count)
+        for event in events {
+            guard let place = places[event.key], lines[place].forwarded == nil, !lines[place].hasUnknownEvents else {
+                continue
+            }
+            if steps[place].events != nil {
+                steps[place].events?.append(event.causes)
+            } else if let first = implied[place] {
+                steps[place].events = [first, event.causes]
+            } else if steps[place].operations.count == 1, steps[place].operations[0].surelyGives(event.causes) {
+                implied[place] = event.causes
+            } else {
+                steps[place].events = [event.causes]
+            }
         }
     }
 
@@ -36,5 +53,11 @@ extension TransactionOverlay {
         } else if let idle = ChangeCauses(ofIdle: operation, answer: answer, hasKey: leavesKey) {
             events.note(idle, of: lines[place].key)
         }
+    }
+}
+
+extension CacheOperation {
+    fileprivate func surelyGives(_ causes: ChangeCauses) -> Bool {
+        if case .set = self { causes == ChangeCauses(of: self, leavesKey: true) } else { false }
     }
 }

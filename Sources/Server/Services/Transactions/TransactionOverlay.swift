@@ -22,7 +22,7 @@ package struct TransactionOverlay {
     /// The removals that are no part of the transaction, if the script is allowed any.
     var sweep: KeySweep?
     private var unchanged: Set<CacheKey> = []
-    private var places = KeyIndex()
+    private(set) var places = KeyIndex()
     /// The drafts as they were at the savepoint.
     private var saved: [Int: KeyDraft]?
     /// The lines that the round's running member has used, as they were before.
