@@ -71,6 +71,19 @@ struct HandOverTests {
         #expect(try trio.leader == leader && !hasSession)
     }
 
+    @Test("a session that runs out while the log takes nothing ends as soon as there is room")
+    mutating func fullWindow() throws {
+        trio = try Trio(window: 1)
+        try trio.ask(.lock(.openSession(OpenSession(id: SessionID("s"), ttlMilliseconds: 2_000))))
+        trio.pass(1_850)
+        trio.isLost = { message, _ in if case .appendReply = message { true } else { false } }
+        try trio.ask()
+        #expect(try hasSession)
+        trio.isLost = { _, _ in false }
+        trio.pass(400)
+        #expect(try !hasSession)
+    }
+
     @Test("a leader without the cache's lease yields to a drained replica, but not for a moment's gap")
     func withoutLease() throws {
         var trio = try Trio(shard: ShardID(1))

@@ -25,11 +25,12 @@ struct Trio {
     var queueEvents: [[QueueEvent]] = [[], [], []]
     private var number: UInt64 = 0
 
-    init(preferring preferred: NodeID? = nil, shard: ShardID = .system) throws {
+    init(preferring preferred: NodeID? = nil, shard: ShardID = .system, window: Int? = nil) throws {
         let nodes = (1...3).map { NodeID($0) }
         replicas = try nodes.map {
             var configuration = ReplicaConfiguration(shard: shard, raft: RaftConfiguration(id: $0, founders: nodes))
             configuration.raft.preferredLeader = preferred
+            if let window { configuration.raft.maxUncommittedBytes = window }
             return try Replica(
                 configuration: configuration,
                 recovered: RecoveredLog(),

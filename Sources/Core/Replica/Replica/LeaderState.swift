@@ -44,6 +44,8 @@ package struct LeaderState: Sendable {
     var timekeeper = LockTimekeeper()
     var queueTimekeeper = QueueTimekeeper()
     var cacheTimekeeper: CacheTimekeeper
+    /// The expiries for which the log has had no room. Their timekeepers would name them again only after a second.
+    var expiries: ArraySlice<ShardCommand> = []
 
     // MARK: Deadlocks across shards
 
@@ -94,6 +96,7 @@ package struct LeaderState: Sendable {
         (isLeading, proposedRules) = (false, nil)
         proposed.removeAll()
         publishing.removeAll()
+        expiries = []
         transfers = TransferAttempts()
         if !keepsOldTime { timekeeper.stopLeading() }
         queueTimekeeper.stopLeading()

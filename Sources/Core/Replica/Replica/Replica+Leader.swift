@@ -53,12 +53,18 @@ extension Replica {
     }
 
     private mutating func proposeExpiries(_ now: Instant, _ effects: inout ReplicaEffects) {
-        var due: [LockCommand] = []
-        leadership.timekeeper.due(now, into: &due)
-        for command in due { proposeInternal(.lock(command), now, &effects) }
-        var dueInQueues: [QueueCommand] = []
-        leadership.queueTimekeeper.due(now, stamp: clock.stamp(at: now), into: &dueInQueues)
-        for command in dueInQueues { proposeInternal(.queue(command), now, &effects) }
+        if leadership.expiries.isEmpty {
+            var due: [LockCommand] = []
+            leadership.timekeeper.due(now, into: &due)
+            var dueInQueues: [QueueCommand] = []
+            leadership.queueTimekeeper.due(now, stamp: clock.stamp(at: now), into: &dueInQueues)
+            guard !due.isEmpty || !dueInQueues.isEmpty else { return }
+            leadership.expiries = (due.map(ShardCommand.lock) + dueInQueues.map(ShardCommand.queue))[...]
+        }
+        while let next = leadership.expiries.first, proposeInternal(next, now, &effects) {
+            leadership.expiries.removeFirst()
+        }
+        if leadership.expiries.isEmpty { leadership.expiries = [] }
     }
 
     /// By which a command that is appended now will be applied.
