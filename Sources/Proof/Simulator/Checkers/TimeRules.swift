@@ -9,6 +9,8 @@ import SynclineReplica
 struct TimeRules {
     /// By how many milliseconds cluster time was ahead of the world's at the last commit.
     var lead: Int64?
+    /// The most milliseconds by which its calendar has been ahead of the world's. Slow links make a date uncertain.
+    var dateLead: Int64 = 0
     /// A wrong wall clock may make an outage count too short.
     var mayLag = false
     /// Deliveries to processes that were dead, with the leader and the moment of their entries.
@@ -20,6 +22,10 @@ extension Simulation {
     func checkClusterTime(of host: SimReplica, _ node: SimNode) {
         guard host.replica.isReadyLeader else { return }
         let lead = Int64(host.replica.cacheStamp(node.clock.local(now))) - Int64(now.nanoseconds / 1_000_000)
+        if let date = host.replica.state.calendar.date(of: host.replica.cacheStamp(node.clock.local(now))) {
+            let ahead = Int64(date) - RedisCall.epoch - Int64(now.since(.zero).milliseconds)
+            checkers.times[host.shard].dateLead = max(checkers.times[host.shard].dateLead, ahead)
+        }
         // Clocks that drift, and changes of leader under them, account for some seconds.
         violations.expect(lead < 600_000, .clusterTime, "shard \(host.shard) has aged by \(lead) ms that never passed")
         guard swarm.checksTime else { return }

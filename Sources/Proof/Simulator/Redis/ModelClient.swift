@@ -70,6 +70,7 @@ final class ModelClient {
             names: names,
             knowsAllKeys: generation == 0,
             shortfall: Int64(world.now.since(call.began).milliseconds + users.clockGain(since: generationBegan)),
+            dateLead: world.checkers.times.map(\.dateLead).max() ?? 0,
             keepsDates: !users.hasWildClocks && world.now.since(call.began) < .milliseconds(5_000)
         )
         return call.results[place].flatMap { judge.difference(in: $0, to: call.batches[place], on: &model) }

@@ -11,7 +11,7 @@ import SynclineServices
 /// The batches that a client sends together. It hands them to a node's services as a connection does.
 final class RedisCall {
     /// The wall time at which each world begins, in milliseconds.
-    private static let epoch: Int64 = 1_700_000_000_000
+    static let epoch: Int64 = 1_700_000_000_000
 
     let process: SimProcess
     let began: WorldTime

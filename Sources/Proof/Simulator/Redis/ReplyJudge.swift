@@ -14,6 +14,8 @@ struct ReplyJudge {
     let knowsAllKeys: Bool
     /// The milliseconds by which a time to live may be shorter than the model's.
     let shortfall: Int64
+    /// Those by which a life that was named as a date may be shorter still.
+    let dateLead: Int64
     /// Whether the clocks are close enough for a named date to come back exactly.
     let keepsDates: Bool
 
@@ -31,9 +33,10 @@ struct ReplyJudge {
         for (step, reply) in zip(batch.steps, replies) {
             let predicted = model.perform(step.command.request)
             let expected = predicted.map { encoder.reply($0, step.command.shape).flattened }
-            let isExact = asksForDate(step.command.shape, of: predicted)
+            let isDate =
+                if case .read(let read) = predicted { read.remaining.map(Expiry.isDate) == true } else { false }
             let isRight =
-                expected.map { isExact ? reply == $0 : agrees(reply, with: $0, as: step.command.shape) }
+                expected.map { agrees(reply, with: $0, as: step.command.shape, isDate: isDate) }
                 ?? (reply.errorLine == nil && isPossible(result, to: step.command.request, on: model))
             if !isRight {
                 return "\(step.words.prefix(4)) answers \(reply.text), and the model \(expected?.text ?? "differs")"
@@ -42,19 +45,16 @@ struct ReplyJudge {
         return nil
     }
 
-    private func asksForDate(_ shape: ReplyShape, of result: CacheResult?) -> Bool {
-        guard keepsDates, case .expiry = shape, case .read(let read) = result else { return false }
-        return read.remaining.map(Expiry.isDate) == true
-    }
-
-    private func agrees(_ reply: ScriptReply, with expected: ScriptReply, as shape: ReplyShape) -> Bool {
+    private func agrees(_ reply: ScriptReply, with expected: ScriptReply, as shape: ReplyShape, isDate: Bool) -> Bool {
         switch (shape, reply, expected) {
         case (_, _, .integer(..<0)): return reply == expected
+        case (.expiry, _, _) where isDate && keepsDates: return reply == expected
         case (.timeToLive(let isSeconds), .integer(let told), .integer(let due)),
             (.expiry(let isSeconds), .integer(let told), .integer(let due)):
             // A write that waits makes a life longer, and so does an outage that cannot be counted.
             let unit: Int64 = isSeconds ? 1_000 : 1
-            return (-shortfall - unit..<CommandDrawer.lifetimeStep / 2).contains((told - due) * unit)
+            let early = shortfall + (isDate ? dateLead : 0)
+            return (-early - unit..<CommandDrawer.lifetimeStep / 2).contains((told - due) * unit)
         default: return reply == expected
         }
     }
