@@ -31,8 +31,6 @@ enum PlantedServiceBug: String, Plantable {
     case pushDuringLookMissed
     /// A transaction takes what it has read of a collection for no condition.
     case membersAreNoCondition
-    /// A key that a script has replaced without reading it counts as absent, so that its removal is dropped.
-    case unreadKeyIsAbsent
     /// A script is answered before the other nodes have its messages.
     case answeredBeforeMessages
     /// A sweep removes the collection that names its keys before these, so a repetition finds nothing to finish.

@@ -28,6 +28,11 @@ def test_keys_are_counted_alone_in_a_transaction_and_in_a_script(cluster):
             same(re.findall(r"db\d+:keys=\d+,expires=\d+", text), ["db0:keys=100,expires=0", "db9:keys=1,expires=1"])
 
 
+def test_the_keyspace_has_each_write_that_was_answered(cluster):
+    for number, node in enumerate([*cluster] * 5, start=1):
+        assert f"db0:keys={number}," in pipeline(node.resp(), [("SET", number, 1), ("INFO", "keyspace")])[1]
+
+
 def test_cursors_survive_tostring(cluster):
     client = cluster[1].resp()
     store(client, range(1_000), 1)

@@ -129,6 +129,30 @@ def test_a_subscriber_hears_each_event_through_planned_changes_of_leader():
             drained.http("POST", f"/v1/cluster/nodes/{drained.name}/resume")
 
 
+def test_a_node_that_is_stopped_closes_no_subscriber_of_the_others():
+    with running(3) as cluster:
+        for turn, stopped in enumerate(cluster):
+            other = cluster[turn - 1]
+            heard = listener(other, "SUBSCRIBE", "__keyevent@0__:set")
+            for key, change in ("before", stopped.stop), ("after", stopped.start):
+                other.resp().must("SET", key, 1)
+                same(heard.reply()[2], key)
+                change()
+            settled(cluster)
+
+
+def test_a_key_that_comes_and_goes_has_its_events_and_one_that_never_was_has_none():
+    with running(3, "--key-shards", 2) as cluster:
+        heard = listener(cluster[0], "PSUBSCRIBE", "__keyspace@0__:*")
+        # With INFO it runs at its client's node.
+        slow = "redis.call('INFO') "
+        cases = {"RPUSH k 1|LPOP k": "rpush lpop del", "SET k 1 EXAT 1|SET k 1|DEL k": "set del"}
+        for node in cluster:
+            for script, expected in cases.items():
+                node.resp().must("EVAL", slow + SCRIPT, 0, *script.split("|"))
+                same([heard.reply()[3] for _ in expected.split()], expected.split())
+
+
 def test_no_node_has_the_old_value_after_the_event(cluster):
     heard, writer = listener(cluster[1], "SUBSCRIBE", "__keyspace@0__:route"), cluster[0].resp()
     readers = [node.resp() for node in cluster]

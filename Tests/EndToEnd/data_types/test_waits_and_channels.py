@@ -102,9 +102,11 @@ def test_a_wait_and_a_subscription_outlast_the_death_of_the_key_s_leader():
         eventually("there is a new leader", lambda: producer("SET", "probe", 1) == "OK")
         same(ask(producer, "RPUSH jobs 1|PUBLISH news 2")[0], 1)
         same((clients[1].reply(), listener.reply()), (["jobs", "1"], ["message", "news", "2"]))
-        last = waiter(one, "BLPOP jobs 0")
+        timed, endless = waiter(one, "BLPOP jobs 1000"), waiter(one, "BLPOP jobs 0")
         one.stop()
-        same(last.reply(), None)
+        same(timed.reply(), None)
+        with pytest.raises(ConnectionError):
+            endless.reply()
 
 
 def test_messages_reach_all_nodes_in_their_order(cluster):

@@ -81,7 +81,7 @@ extension CacheState {
         let wantsChanges = exchange(&effects.wantsChanges, with: false)
         defer { effects.wantsChanges = wantsChanges }
         guard keepsHistory || set.writes.contains(where: { $0.source != nil || $0.patch != nil }) else {
-            for write in set.writes { apply(write.change, at: set.version, &effects) }
+            for place in set.writes.indices { apply(set.writes[place].change, at: set.version, &effects) }
             return
         }
         // All sources are read before any of them changes.

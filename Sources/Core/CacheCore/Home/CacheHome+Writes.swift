@@ -40,7 +40,7 @@ extension CacheHome {
         // One that need not know what stands there changes it.
         let needsCurrent = write.payload.needsCurrent
         if needsCurrent, write.data == nil, write.payload.token == 0, !verdicts.isFull,
-            !feeds.covers(key) || !write.payload.operations.contains(where: \.isAnnouncedWhenIdle),
+            !feeds.covers(key) || !write.payload.isAnnouncedWhenIdle,
             let answers = write.answersWithoutChange(current, context.stamp)
         {
             // An answer from here, as to a read.

@@ -41,7 +41,12 @@ struct OperationRun {
 
     mutating func carryOut(_ payload: WritePayload) -> (earlier: [CacheOutcome], last: CacheOutcome) {
         let before = wantsCauses && !payload.events.isEmpty ? current : nil
-        defer { if let before, last.isChange { causes = payload.events.meeting(before, at: now) } }
+        defer {
+            // A key that has come and gone is sent as its removal.
+            if let before, last.isChange || payload.operation == .delete {
+                causes = payload.events.meeting(before, at: now)
+            }
+        }
         var room = Self.sharedAnswerBytes
         func outcome(of operation: CacheOperation) -> CacheOutcome {
             guard room >= 0 else { return CacheOutcome(.refused(.answerTooLong), current.version) }

@@ -73,7 +73,7 @@ package struct ChangeCauses: OptionSet, Sendable {
     package var all: [ChangeCause] { ChangeCause.inOrder.filter { contains(Self($0)) } }
 
     /// Returns the events as they are if the key did not exist.
-    package var creating: ChangeCauses { isEmpty || contains(Self(.del)) ? self : union(Self(.new)) }
+    package var creating: ChangeCauses { isEmpty || contains(Self(.del)) ? [] : union(Self(.new)) }
 
     /// Returns the events together with those that follow from what the key had.
     func meeting(_ old: CacheCurrent?, at now: UInt64) -> ChangeCauses {
@@ -123,6 +123,10 @@ extension ChangeCauses: ByteCodable {
     package func encode(into writer: inout ByteWriter) { writer.put(rawValue) }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) { rawValue = try reader.read() }
+}
+
+extension WritePayload {
+    var isAnnouncedWhenIdle: Bool { !events.isEmpty || operations.contains(where: \.isAnnouncedWhenIdle) }
 }
 
 extension CacheOperation {

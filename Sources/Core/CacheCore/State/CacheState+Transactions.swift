@@ -21,7 +21,7 @@ extension CacheState {
             make(run.changes, giving: run.events, version, isRemembered: isRemembered, &effects)
         case .prepare(let id, let decider, let part):
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
-            transactions.tables.prepared[id] = PreparedTransaction(decider: decider, pieces: [reserve(run, version)])
+            transactions.tables.prepared[id] = PreparedTransaction(decider: decider, pieces: [reserve(&run, version)])
             effects.commit = id
         case .piece(let id, let piece, let part):
             let answer = prepare(piece, of: id, part, version, stamp)
@@ -86,7 +86,7 @@ extension CacheState {
         var prepared =
             transactions.tables.prepared.removeValue(forKey: id)
             ?? PreparedTransaction(decider: piece.decider, progress: progress)
-        prepared.append(reserve(run, version), isLast: piece.isLast)
+        prepared.append(reserve(&run, version), isLast: piece.isLast)
         transactions.tables.prepared[id] = prepared
         var outcomes = run.outcomes
         // What earlier pieces have changed gets this version too, even if this one has changed nothing more.
@@ -94,7 +94,7 @@ extension CacheState {
         return .done(outcomes)
     }
 
-    private mutating func reserve(_ run: StepEvaluation, _ version: CacheVersion) -> PreparedTransaction.Piece {
+    private mutating func reserve(_ run: inout StepEvaluation, _ version: CacheVersion) -> PreparedTransaction.Piece {
         transactions.tables.growth += run.growth
         return PreparedTransaction.Piece(version: version, changes: run.changes, growth: run.growth, events: run.events)
     }

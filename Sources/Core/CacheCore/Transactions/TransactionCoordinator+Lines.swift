@@ -108,6 +108,8 @@ extension TransactionCoordinator {
                 }
             }
             guard let effect = run.changes.first?.effect, let operation = effect.operation(on: currents[0]) else {
+                // A key that has come and gone has had events, which only its home can give.
+                if job.writes, job.steps[0].events?.isEmpty == false { return attempt(&job, now, &effects) }
                 return .committed(zip(run.outcomes, currents).map { StepOutcome($0.answers, $1.version) })
             }
             job.enter(.writing(answers: run.outcomes[0].answers))

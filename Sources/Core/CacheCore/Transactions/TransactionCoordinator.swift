@@ -316,9 +316,8 @@ package struct TransactionCoordinator: Sendable {
     }
 
     private mutating func takeAwaited(_ token: UInt64) -> Awaited? {
-        guard let call = awaited.removeValue(forKey: token), jobs[call.job]?.round == call.round else { return nil }
-        jobs[call.job]?.awaited -= 1
-        return call
+        guard let call = awaited.removeValue(forKey: token) else { return nil }
+        return jobs[call.job]?.noteAnswer(of: call.round) == true ? call : nil
     }
 
     func leavesOut(_ rule: PlantedTransactionBug) -> Bool {

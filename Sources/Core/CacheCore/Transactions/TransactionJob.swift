@@ -167,3 +167,11 @@ extension LineData {
     /// The condition that holds as long as the key is as it was read.
     package var condition: CacheCondition { value == nil ? .absent : .version(version) }
 }
+
+extension TransactionJob {
+    /// Returns false if the answer is of an earlier round.
+    mutating func noteAnswer(of round: Int) -> Bool {
+        if round == self.round { awaited -= 1 }
+        return round == self.round
+    }
+}

@@ -158,7 +158,7 @@ extension ByteReader {
     /// A home takes keys in this order, so any other could make transactions wait for each other for ever.
     mutating func ascending<Element: ByteCodable>(_ key: (Element) -> CacheKey) throws(DecodingError) -> [Element] {
         let elements: [Element] = try perKey()
-        guard zip(elements, elements.dropFirst()).allSatisfy({ key($0) < key($1) }) else {
+        guard elements.indices.dropFirst().allSatisfy({ key(elements[$0 - 1]) < key(elements[$0]) }) else {
             throw .invalidValue(what: "order of a commit's keys")
         }
         return elements

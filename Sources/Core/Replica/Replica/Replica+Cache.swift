@@ -148,9 +148,11 @@ extension Replica {
 
     /// A successor has the whole log, and may begin once the subscribers have heard of all changes in it.
     mutating func finishFeeds(_ now: Instant, _ effects: inout ReplicaEffects) {
-        if isLeading, state.logPosition != nil, raft.reluctance <= .asked {
+        if isLeading, state.logPosition != nil {
             let applied = state.applied == raft.lastIndex ? state.applied.rawValue : nil
-            guard leadership.home.endFeeds(at: applied, into: &leadership.homeEffects) else { return }
+            // A leader in trouble goes at once. Only one that is stopping is unable as a whole.
+            let isPlanned = raft.reluctance <= .asked || fitness.hindrance == .unable
+            guard leadership.home.endFeeds(at: applied, into: &leadership.homeEffects) || !isPlanned else { return }
             emitHome(now, &effects)
         }
         drive(.successorMayBegin, now, &effects)

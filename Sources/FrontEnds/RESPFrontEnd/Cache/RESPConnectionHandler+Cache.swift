@@ -60,7 +60,7 @@ extension RESPConnectionHandler {
         guard let wait, replies.isInFlight(slot) else { return }
         replies.setCancellable(slot, .pop(wait))
         wait.whenWatching { [entry] in entry?.description.withLock { $0.isBlocked = true } }
-        if mustNotWait { wait.cancel() }
+        if input.hasEnded { wait.cancel() } else if isClosing { wait.interrupt() }
     }
 
     /// Begins a single write with one closure instead of three, or returns false if anything has to watch over it.

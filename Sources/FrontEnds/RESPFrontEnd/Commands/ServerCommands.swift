@@ -104,7 +104,10 @@ struct ServerCommands {
         guard let cache, known.count == status.shards.count else { return completion([], nil) }
         let own = CacheDatabase.all.map { database in known.reduce(into: KeyFigures()) { $0.add($1[database.number]) } }
         let isWhole = known.count >= caller.shardCount
-        guard !isWhole || status.shards.contains(where: \.areKeysChanging) else { return completion(own, nil) }
+        // A follower's replicas lag behind the writes that have been answered.
+        guard isAsked || !isWhole || status.shards.contains(where: \.areKeysChanging) else {
+            return completion(own, nil)
+        }
         let wanted = CacheDatabase.all.filter { isAsked || $0 == .zero || $0 == database || own[$0.number].count > 0 }
         var (counts, open) = (own.map { isWhole ? $0 : nil }, wanted.count)
         var lack: Problem?

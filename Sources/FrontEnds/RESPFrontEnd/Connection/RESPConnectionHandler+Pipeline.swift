@@ -295,6 +295,7 @@ extension RESPConnectionHandler {
             switch cancellable {
             case .wait(let call): caller.cancel(call)
             case .pop(let wait) where input.hasEnded: wait.abandon(mayStillRead: true)
+            case .pop(let wait) where isClosing: wait.interrupt()
             case .pop(let wait):
                 wait.cancel(with: failingPops ? Problem(.unblocked, "client unblocked via CLIENT UNBLOCK") : nil)
             case .receive(let call, _): caller.cancel(call)

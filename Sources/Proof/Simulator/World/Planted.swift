@@ -351,13 +351,6 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "members-are-no-condition", scenario: "collections", checker: .commitOrder, seeds: 20),
         PlantedBug(name: "flush-runs-again", scenario: "mix", checker: .exactlyOnce, seeds: 200, knownSeed: 3),
         PlantedBug(
-            name: "unread-key-is-absent",
-            scenario: "commands",
-            checker: .commandReplies,
-            seeds: 100,
-            knownSeed: 8
-        ),
-        PlantedBug(
             name: "copy-life-is-time-to-live",
             scenario: "commands",
             checker: .commandReplies,

@@ -137,7 +137,7 @@ final class LoopBatches {
 
 extension LoopCache {
     func shardForBatch(of keys: @autoclosure () -> [CacheKey]) -> ShardID? {
-        guard loop.map.isUpgraded, loop.backingStore == nil, !loop.context.seals.lacksPrefix else { return nil }
+        guard loop.isUpgraded, loop.backingStore == nil, !loop.context.seals.lacksPrefix else { return nil }
         if let shard = routes.onlyShard, cache.rules.areAllLogged { return shard }
         // A transaction of one key keeps that key's durability, which a batch would raise.
         let named = keys()

@@ -104,7 +104,7 @@ extension LoopCache {
                 end(failure.map { .unknown(reason: "\($0)") })
             }
         }
-        guard loop.map.isUpgraded, routes.onlyShard == nil else { return empty(then: completion) }
+        guard loop.isUpgraded, routes.onlyShard == nil else { return empty(then: completion) }
         let flush = loop.context.directory.random.next()
         func end(_ failure: CacheFailure?) {
             sum(of: .endFlush(flush), over: loop.map.shardIDs) { _ in }

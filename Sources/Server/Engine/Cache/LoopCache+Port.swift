@@ -171,7 +171,7 @@ extension LoopCache: CachePort {
         _ completion: @escaping (CacheWriteResult) -> Void
     ) {
         let shard = layout.shard(of: key.hash)
-        let witness = loop.map.isUpgraded ? FenceWitness(shard: shard, losses: fenceLosses[shard] ?? 1) : nil
+        let witness = loop.isUpgraded ? FenceWitness(shard: shard, losses: fenceLosses[shard] ?? 1) : nil
         let check = LockQuery.check(namespace: lock.namespace, name: lock.name, token: lock.token)
         let written = { [self] (result: CacheWriteResult) in
             guard case .answered(.fenceUnknown(let losses), _) = result else { return completion(result) }

@@ -77,7 +77,7 @@ extension LoopCache {
     }
 
     func lock(_ prefix: KeyPrefix, timeout: Interval, completion: @escaping (ConsistentReadResult) -> Void) {
-        guard loop.map.isUpgraded else { return completion(.found([], nil)) }
+        guard loop.isUpgraded else { return completion(.found([], nil)) }
         transactions.begin(.lockPrefix(prefix), deadline(after: timeout)) { completion(.init($0)) }
     }
 
@@ -89,7 +89,7 @@ extension LoopCache {
 
     func renew(_ hold: TransactionHold, for time: Interval) { transactions.renew(hold, for: time) }
 
-    var takesEvents: Bool { loop.map.isUpgraded && loop.backingStore == nil }
+    var takesEvents: Bool { loop.isUpgraded && loop.backingStore == nil }
 
     var maxTransactionKeys: Int { transactions.coordinator.configuration.maxKeys }
 

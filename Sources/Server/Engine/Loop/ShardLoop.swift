@@ -34,6 +34,8 @@ package final class ShardLoop: @unchecked Sendable {
     var hosted: [HostedReplica?]
     var dirty: [HostedReplica] = []
     package var map: ClusterMap { didSet { if index == 0 { placeStore() } } }
+    /// What the map says, without a copy of it.
+    var isUpgraded = false { didSet { router.ordersPublishes = isUpgraded } }
     var copies = ReplicaTable()
     /// The whole node's work, which only the first loop has.
     package private(set) var upkeep: NodeUpkeep?
@@ -97,6 +99,7 @@ package final class ShardLoop: @unchecked Sendable {
         var routing = context.configuration.router
         routing.origin = context.directory.newOrigin()
         router = Router(configuration: routing)
+        isUpgraded = context.map.isUpgraded
         router.ordersPublishes = context.map.isUpgraded
         pace = TurnPace(interval: context.configuration.tickInterval)
         var log = context.log

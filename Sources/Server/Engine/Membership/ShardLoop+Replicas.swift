@@ -36,7 +36,7 @@ extension ShardLoop {
     func follow(_ newer: ClusterMap) {
         let old = exchange(&map, with: newer)
         router.place(newer.placement, now: clock.now())
-        router.ordersPublishes = newer.isUpgraded
+        isUpgraded = newer.isUpgraded
         cache.learn(newer.layout)
         copies.moving = newer.shardIDs.filter { context.loop(ofShard: $0) === self && !newer[$0].isSettled }
         for case .some(let replica) in hosted {

@@ -216,7 +216,10 @@ package final class GuestBatches {
 extension TransactionOverlay {
     /// The keys with what has become of them. It is mutating only so that the overlay is not copied.
     fileprivate mutating func keysForLeader() -> [UsedKey] {
-        lines.indices.map { UsedKey(lines[$0].key, lines[$0].draft, isUse: lines[$0].isUsed) }
+        lines.indices.map { place in
+            let draft = exchange(&lines[place].draft, with: KeyDraft())
+            return UsedKey(lines[place].key, draft, isUse: lines[place].isUsed)
+        }
     }
 }
 

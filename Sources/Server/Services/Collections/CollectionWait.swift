@@ -96,6 +96,12 @@ package final class CollectionWait {
         if isAsleep { end(result) }
     }
 
+    /// Ends the wait because its connection closes. A client that has named no timeout expects no empty answer.
+    package func interrupt() {
+        let text = "this connection is being closed, and the wait has taken nothing; wait again on a new one"
+        cancel(with: timer == nil ? Problem(.unavailable, text) : nil)
+    }
+
     /// The waiters before it may have gone without its knowing, so it takes what is still there.
     private func timeOut() {
         guard !yielded.isEmpty || !isAsleep, turn != nil else { return cancel() }

@@ -25,11 +25,6 @@ extension TransactionOverlay {
         /// is performed.
         var outcome: (answers: ArraySlice<CacheAnswer>, version: CacheVersion)?
 
-        /// Whether the key was read, and found absent.
-        private var wasAbsent: Bool {
-            if let base { base.value == nil } else { PlantedServiceBug.unreadKeyIsAbsent.isPlanted }
-        }
-
         /// Whether the key is a part of the commit.
         var isNeeded: Bool { isSeen || draft.isChanged }
 
@@ -42,11 +37,7 @@ extension TransactionOverlay {
         }
 
         /// The line's operations in the `CacheTransaction`.
-        var operations: [CacheOperation] {
-            if let forwarded { return forwarded }
-            let staysAbsent = isSeen && wasAbsent && draft.current.value == nil
-            return draft.isChanged && !staysAbsent ? draft.operations : []
-        }
+        var operations: [CacheOperation] { forwarded ?? (draft.isChanged ? draft.operations : []) }
     }
 }
 

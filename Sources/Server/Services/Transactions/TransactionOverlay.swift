@@ -360,7 +360,7 @@ package struct TransactionOverlay {
         if saved != nil, saved?[place] == nil { saved?.updateValue(lines[place].draft, forKey: place) }
         // Each look at a draft in the array would copy it.
         var draft = exchange(&lines[place].draft, with: KeyDraft())
-        defer { lines[place].draft = draft }
+        defer { swap(&lines[place].draft, &draft) }
         let before = draft.changedBytes
         let answer: CacheAnswer
         if draft.current.collection?.isStub == true, case .collection(let inner) = operation,
