@@ -71,6 +71,25 @@ struct HandOverTests {
         #expect(try trio.leader == leader && !hasSession)
     }
 
+    @Test("a successor finishes no transaction before it can give the events of its keys")
+    mutating func earlyFinish() {
+        trio.isLost = { [successor] message, place in
+            if case .appendReply = message { place == successor } else { false }
+        }
+        trio.step(leader, .transferLeadership(to: NodeID(UInt64(successor + 1))))
+        trio.pass(80)
+        let before = trio.replicas[successor].raft.lastIndex
+        let finish = Request.commit(.finish(TransactionID(origin: 5, number: 1), isCommitted: true))
+        let routed = RoutedRequest(
+            shard: .system,
+            id: RequestID(origin: 5, number: 1),
+            acknowledgedBelow: 1,
+            request: finish
+        )
+        trio.step(successor, .request(from: NodeID(1), routed))
+        #expect(trio.replicas[successor].raft.role == .leader && trio.replicas[successor].raft.lastIndex == before)
+    }
+
     @Test("a session that runs out while the log takes nothing ends as soon as there is room")
     mutating func fullWindow() throws {
         trio = try Trio(window: 1)

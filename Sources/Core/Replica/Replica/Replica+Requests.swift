@@ -66,7 +66,10 @@ extension Replica {
             return
         }
         switch state.requests.lookup(routed.id) {
-        case .new: break
+        case .new:
+            // Its home would not be there yet to give the events of the keys.
+            guard !isLeading, case .cache(.commit(.finish)) = command else { break }
+            return reply(.notLeader(hint: nil), routed.id, to: from, &effects)
         case .waiting:
             leadership.callers.note(routed.id, node: from)
             return

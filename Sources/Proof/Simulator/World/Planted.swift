@@ -45,7 +45,7 @@ package struct PlantedBug: Sendable {
             scenario: "crashing-workers",
             checker: .queueDelivery,
             seeds: 20,
-            knownSeed: 9,
+            knownSeed: 30,
             others: [.queueAccounting, .queueOrder, .queueRules]
         ),
         PlantedBug(
@@ -93,7 +93,7 @@ package struct PlantedBug: Sendable {
             scenario: "cache",
             checker: .cacheHistory,
             seeds: 200,
-            knownSeed: 182
+            knownSeed: 16
         ),
         PlantedBug(name: "install-below-floor", scenario: "cache", checker: .cacheLines, seeds: 60, knownSeed: 16),
         PlantedBug(name: "keep-older-line", scenario: "cache", checker: .cacheLines, seeds: 60, knownSeed: 69),
