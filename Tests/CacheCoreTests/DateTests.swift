@@ -23,6 +23,19 @@ struct DateTests {
         #expect(expiry(ofSetAt: 60_123) == .remove)
     }
 
+    @Test("a copy keeps its source's date, whatever day its node takes it for")
+    func copied() {
+        let left = Expiry.left(until: expiry(ofSetAt: 1_000).expiresAt, at: 20_000)
+        let set = CacheOperation.set(
+            value: [1],
+            expiry: .at(Int64(bitPattern: left)),
+            condition: .always,
+            wantsOld: false
+        )
+        let copy = set.evaluate(CacheCurrent(value: nil, version: .zero), now: 20_000, origin: origin + 3_600_000)
+        #expect(copy.effect == expiry(ofSetAt: 1_000))
+    }
+
     @Test(
         "the date comes back exactly at a node whose clock differs",
         arguments: [-15_000, -3, 0, 7, 15_000] as [Int64]

@@ -36,6 +36,7 @@ package enum ExpiryChange: Sendable, Equatable {
     /// In so many milliseconds from when the change is carried out; zero or less: at once, which removes the key.
     case after(Int64)
     /// At this date, in milliseconds since 1970, however late the change is carried out. It needs feature level 8.
+    /// A negative number is no date, but the `Expiry` of another key with its mark, counted like a span.
     case at(Int64)
 
     /// The expiry of another key, which has so much time left at that date.

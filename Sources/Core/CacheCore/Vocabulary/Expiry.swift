@@ -32,6 +32,7 @@ package enum Expiry {
     /// Returns nil if the date has come.
     /// - Parameter origin: The date at which the clock of `now` stood at zero.
     static func word(for date: Int64, now: UInt64, origin: UInt64) -> UInt64? {
+        if isDate(UInt64(bitPattern: date)) { return now &+ UInt64(bitPattern: date) }
         let today = now &+ origin
         guard date > 0, UInt64(date) > today else { return nil }
         let time = now &+ (UInt64(date) - today)

@@ -64,7 +64,7 @@ extension Words {
             throw RedisError("invalid expire time in '\(command.name.lowercased())' command")
         }
         guard isMoment else { return .after(milliseconds) }
-        return context.isUpgraded ? .at(milliseconds) : .after(milliseconds.subtractingClamped(now))
+        return context.isUpgraded ? .at(max(0, milliseconds)) : .after(milliseconds.subtractingClamped(now))
     }
 
     fileprivate mutating func expire(in unit: TimeUnit, isMoment: Bool) throws(RedisError) -> ParsedCommand {

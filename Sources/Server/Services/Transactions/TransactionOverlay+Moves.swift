@@ -12,7 +12,9 @@ extension TransactionOverlay {
         guard let value = source.value, move.source != move.target else {
             return .written(source.value != nil && move.replacesTarget ? .done : .notDone, version: .zero)
         }
-        let expiry = ExpiryChange(left: source.remaining, today: today)
+        var expiry = ExpiryChange(left: source.remaining, today: today)
+        // Only the leader knows the cluster's date, and this node's clock may be wrong.
+        if leader == nil, let left = source.remaining, Expiry.isDate(left) { expiry = .at(Int64(bitPattern: left)) }
         var operation = CacheOperation.set(value: value, expiry: expiry, condition: .always, wantsOld: false)
         guard move.replacesTarget || look(move.target).value == nil else { return .written(.notDone, version: .zero) }
         if let collection = source.collection {
