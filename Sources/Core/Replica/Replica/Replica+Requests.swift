@@ -80,8 +80,7 @@ extension Replica {
         case .done(let answer):
             reply(answer, routed.id, to: from, &effects)
             return
-        case .forgotten:
-            return
+        case .forgotten: return
         }
         guard leadership.callers.count < configuration.maxCallers || routed.request.isAboutAccess else {
             return refuse(routed, to: from, Self.full, &effects)

@@ -308,7 +308,13 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "uncommitted-keys-unlisted", scenario: "listings", checker: .commitOrder, seeds: 60),
         PlantedBug(name: "listing-unsettled", scenario: "listings", checker: .commitOrder, seeds: 60),
         PlantedBug(name: "listing-overtaken", scenario: "listings", checker: .commitOrder, seeds: 60, knownSeed: 17),
-        PlantedBug(name: "prefix-undrained", scenario: "prefix-locks", checker: .commitOrder, seeds: 60, knownSeed: 51),
+        PlantedBug(
+            name: "prefix-undrained",
+            scenario: "prefix-locks",
+            checker: .commitOrder,
+            seeds: 60,
+            knownSeed: 195
+        ),
         PlantedBug(
             name: "prefix-writes-unnoticed",
             scenario: "prefix-locks",

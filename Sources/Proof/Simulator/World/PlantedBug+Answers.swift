@@ -13,7 +13,14 @@ extension PlantedBug {
         ),
         PlantedBug(name: "delivery-not-pending", scenario: "groups-and-events", checker: .cacheDurability, seeds: 20),
         PlantedBug(name: "repeated-event-dropped", scenario: "groups-and-events", checker: .channels, seeds: 20),
-        PlantedBug(name: "feed-resumes-behind-gap", scenario: "groups-and-events", checker: .channels, seeds: 100),
+        PlantedBug(
+            name: "feed-resumes-behind-gap",
+            scenario: "groups-and-events",
+            checker: .liveness,
+            seeds: 100,
+            knownSeed: 3,
+            others: [.channels]
+        ),
         PlantedBug(name: "successor-unheld", scenario: "event-hand-overs", checker: .channels, seeds: 20),
         PlantedBug(name: "date-unmarked", scenario: "commands", checker: .commandReplies, seeds: 40),
         PlantedBug(name: "waiters-unannounced", scenario: "turns", checker: .waiterOrder, seeds: 20),
