@@ -3,7 +3,7 @@
 
 import pytest
 
-from harness import Cluster, eventually, same
+from harness import Cluster, Refusal, eventually, same
 from support.cache import refused
 from support.certificates import settled
 from support.peer_tap import tap_peers
@@ -61,6 +61,18 @@ def test_a_node_without_a_majority_cannot_know_who_runs():
         cluster[1].kill()
         cluster[2].kill()
         refused(cluster[0].resp()("CLIENT", "LIST"), "UNAVAILABLE", "node-1, node-2 did not answer")
+
+
+def test_info_passes_off_no_replica_as_current():
+    with Cluster(3, flags=["--shards", 2, "--request-timeout-ms", 1_000]) as cluster:
+        cluster.start()
+        settled(cluster)
+        client = cluster[0].resp()
+        cluster[1].kill()
+        cluster[2].kill()
+        eventually("the node cannot count", lambda: isinstance(client("DBSIZE"), Refusal))
+        refused(client("INFO", "keyspace"), "UNAVAILABLE")
+        assert "# Keyspace" in client("INFO")
 
 
 def test_info_passes_off_no_unknown_database_as_empty():

@@ -111,7 +111,7 @@ struct ServerCommands {
         let wanted = CacheDatabase.all.filter { isAsked || $0 == .zero || $0 == database || own[$0.number].count > 0 }
         var (counts, open) = (own.map { isWhole ? $0 : nil }, wanted.count)
         var lack: Problem?
-        if isWhole || !isAsked {
+        if !isAsked {
             channel.eventLoop.assumeIsolated().scheduleTask(in: Self.longestCount) {
                 if exchange(&open, with: 0) > 0 { completion(counts, nil) }
             }
@@ -120,7 +120,7 @@ struct ServerCommands {
             cache.perform(.count(database), as: "INFO") { result in
                 switch result {
                 case .figures(let figures): counts[database.number] = figures
-                case .failed(let problem) where !isWhole: lack = problem
+                case .failed(let problem): lack = problem
                 default: break
                 }
                 open -= 1
