@@ -40,12 +40,15 @@ extension RealProcesses {
                 let token = try #require(try holder.acquire("timed", session: session))
                 let waiter = try LockClient(cluster.nodes[1])
                 let heir = try waiter.openSession(ttlMilliseconds: 60_000)
-                let before = try #require(try waiter.connection.command("TIME").elements?.first?.integer)
+                func wallSeconds() throws -> Int64 {
+                    Int64(try #require(try cluster.nodes[1].http("GET", "/status").object["time_ms"] as? Int)) / 1_000
+                }
+                let before = try wallSeconds()
 
                 try holder.renew(session: session)
                 let renewed = ContinuousClock.now
                 try clock.jump(seconds: seconds)
-                let after = try #require(try waiter.connection.command("TIME").elements?.first?.integer)
+                let after = try wallSeconds()
                 #expect(abs(after - before - seconds) < 60, "the node's own clock did not jump")
 
                 // Long before its time the session must live on, in every node's eyes.

@@ -6,7 +6,7 @@
     import Musl
 #endif
 
-/// The machine's wall clock, for answering `TIME` and for moments that clients name.
+/// The machine's wall clock.
 package enum WallClock {
     package static func now() -> (seconds: Int, microseconds: Int) {
         var time = timespec()
@@ -15,8 +15,10 @@ package enum WallClock {
     }
 
     /// Since 1970.
-    package static var milliseconds: Int64 {
+    package static var milliseconds: Int64 { microseconds / 1_000 }
+
+    package static var microseconds: Int64 {
         let time = now()
-        return Int64(time.seconds) * 1_000 + Int64(time.microseconds / 1_000)
+        return Int64(time.seconds) * 1_000_000 + Int64(time.microseconds)
     }
 }

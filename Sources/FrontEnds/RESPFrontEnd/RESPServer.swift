@@ -3,6 +3,7 @@ package import Logging
 package import NIOCore
 import NIOPosix
 import Synchronization
+import SynclineFormats
 package import SynclinePorts
 import SynclineRESP
 import SynclineRedisCommands
@@ -27,6 +28,7 @@ package final class RESPServer: Sendable {
         authenticator: Authenticator = Authenticator(),
         scripts: ScriptStore = ScriptStore(),
         channels: ChannelHub = ChannelHub(),
+        wallClock: @escaping @Sendable () -> Int64 = { WallClock.microseconds },
         requests: AsyncRequests
     ) {
         services = RESPServices(
@@ -37,7 +39,8 @@ package final class RESPServer: Sendable {
             logger: logger,
             authenticator: authenticator,
             scripts: scripts,
-            channels: channels
+            channels: channels,
+            wallClock: wallClock
         )
         self.group = group
         self.requests = requests

@@ -43,7 +43,7 @@ package final class RESPServices: CommandContext {
         authenticator: Authenticator = Authenticator(),
         scripts: ScriptStore = ScriptStore(),
         channels: ChannelHub = ChannelHub(),
-        wallClock: @escaping @Sendable () -> Int64 = { WallClock.milliseconds },
+        wallClock: @escaping @Sendable () -> Int64 = { WallClock.microseconds },
         startedAt: NIODeadline = .now()
     ) {
         self.configuration = configuration

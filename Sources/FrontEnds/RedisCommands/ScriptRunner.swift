@@ -204,7 +204,7 @@ final class ScriptRunner: ScriptRun {
             database = try CacheDatabase(index: Array(arguments[1]))
             return .status("OK")
         case .time:
-            let now = time ?? WallClock.now()
+            let now = time ?? context.encoder.timeOfDay
             time = now
             return .array([now.seconds, now.microseconds].map { .bulk(Array(String($0).utf8)) })
         case .info:

@@ -3,6 +3,7 @@
 
 import re
 import shutil
+import time
 
 import pytest
 
@@ -53,6 +54,18 @@ def test_an_outage_counts_as_far_as_a_majority_of_wall_clocks_agree(clocks, hour
             node.kill()
         start_with_clocks(cluster, *clocks)
         has_aged(cluster[1], hours)
+
+
+@pytest.mark.parametrize("error", [HOUR, -HOUR])
+def test_a_node_with_a_wrong_wall_clock_goes_by_the_date_of_the_others(error):
+    script = "redis.call('SET', KEYS[1], 'x', 'PXAT', ARGV[1]) return redis.call('PEXPIRETIME', KEYS[1])"
+    with Cluster(3, flags=["--shards", 2]) as cluster:
+        start_with_clocks(cluster, 0, 0, error)
+        begun(cluster)
+        eventually("the node tells the right time", lambda: abs(int(answer(cluster[2], "TIME")[0]) - time.time()) < 60)
+        date = int(time.time() + HOUR // 2) * 1_000 + 123
+        same(answer(cluster[2], "EVAL", script, 1, "code", date), date)
+        same([answer(node, "PEXPIRETIME", "code") for node in cluster], [date] * 3)
 
 
 def test_leases_and_dedup_windows_do_not_age_in_an_outage():

@@ -39,7 +39,7 @@ final class CacheWorld {
             authenticator: authenticator,
             scripts: scripts,
             channels: channels,
-            wallClock: { Int64(Self.now) }
+            wallClock: { Int64(Self.now) * 1_000 }
         )
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineLockCore
 import SynclinePlacementCore
-import SynclinePrimitives
+package import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRaftCore
 
@@ -135,6 +135,12 @@ extension Replica {
         }
         // A date that is too late only makes the next outage count less.
         return ClockEntry(date: right.upperBound, isAgreed: agreed != nil, pause: time.pause ?? 0)
+    }
+
+    /// Returns nil unless the replica has the time of the present term, and the calendar that goes with it.
+    package func agreedDate(at now: Instant) -> UInt64? {
+        guard state.isDateAgreed, clock.term == raft.term, raft.term(at: state.applied) == raft.term else { return nil }
+        return clock.stamp(at: now) &+ state.calendar.origin
     }
 
     /// Runs when a leader has applied an entry about the date.

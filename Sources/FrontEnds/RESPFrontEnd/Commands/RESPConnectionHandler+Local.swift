@@ -37,7 +37,7 @@ extension RESPConnectionHandler {
         case .ping: try ping(command)
         case .echo: writer.bulk(command.argument(1))
         case .time:
-            let now = WallClock.now()
+            let now = services.encoder.timeOfDay
             writer.array(2)
             writer.bulk(String(now.seconds))
             writer.bulk(String(now.microseconds))

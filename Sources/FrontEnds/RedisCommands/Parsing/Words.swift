@@ -21,7 +21,7 @@ package struct Words {
     var isEmpty: Bool { rest.isEmpty }
     var wrongNumber: RedisError { .arity(command.name) }
     /// The wall time in milliseconds.
-    var now: Int64 { context.encoder.clock() }
+    var now: Int64 { context.encoder.today }
 
     mutating func borrow() throws(RedisError) -> UnsafeRawBufferPointer {
         guard let place = rest.popFirst() else { throw .syntax }

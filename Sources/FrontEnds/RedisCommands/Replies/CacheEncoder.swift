@@ -9,13 +9,22 @@ package import SynclineServices
 
 /// Writes the answers of the cache as Redis writes them.
 package struct CacheEncoder: Sendable {
-    /// The clock gives milliseconds since 1970.
-    let clock: @Sendable () -> Int64
+    /// The clock gives microseconds since 1970.
+    private let clock: @Sendable () -> Int64
     let channels: ChannelHub?
 
     package init(channels: ChannelHub? = nil, clock: @escaping @Sendable () -> Int64) {
         self.channels = channels
         self.clock = clock
+    }
+
+    /// In milliseconds since 1970.
+    var today: Int64 { clock() / 1_000 }
+
+    /// The answer to `TIME`.
+    package var timeOfDay: (seconds: Int, microseconds: Int) {
+        let now = Int(clock())
+        return (now / 1_000_000, now % 1_000_000)
     }
 
     /// Does what the generic function does, which another module could not specialise.
@@ -97,7 +106,7 @@ package struct CacheEncoder: Sendable {
         case .timeToLive(let isSeconds):
             writer.integer(time(read.timeToLive.map(Int64.init(clamping:)), of: read, isSeconds))
         case .expiry(let isSeconds):
-            writer.integer(time(read.remaining.map { Expiry.date(after: $0, from: clock()) }, of: read, isSeconds))
+            writer.integer(time(read.remaining.map { Expiry.date(after: $0, from: today) }, of: read, isSeconds))
         default: bulk(read.value, into: &writer)
         }
     }

@@ -105,6 +105,6 @@ extension Command {
             does: "Resets the connection's state and logs it out."
         ),
         Command("QUIT", flags: [.noScript, .fast, .whileListening], arity: -1, does: "Closes the connection."),
-        Command("TIME", flags: .fast, does: "Returns the server's wall clock in seconds and microseconds."),
+        Command("TIME", flags: .fast, does: "Returns the Unix time in seconds and microseconds."),
     ]
 }

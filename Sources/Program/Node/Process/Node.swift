@@ -152,6 +152,7 @@ struct Node: Sendable {
             authenticator: authenticator,
             scripts: services.scripts,
             channels: services.channels,
+            wallClock: { [date = context.date] in date.microseconds },
             requests: services.requests
         )
     }

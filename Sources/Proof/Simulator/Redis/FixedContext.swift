@@ -17,7 +17,7 @@ package final class FixedContext: CommandContext {
     package init(now: Int64, seed: UInt64, channels: ChannelHub? = nil, isUpgraded: Bool = true) {
         self.isUpgraded = isUpgraded
         self.seed = seed
-        encoder = CacheEncoder(channels: channels) { now }
+        encoder = CacheEncoder(channels: channels) { now * 1_000 }
     }
 
     /// The rows with a parser.

@@ -41,7 +41,7 @@ final class ModelClient {
                 database: CacheDatabase.all[first + side],
                 otherDatabase: CacheDatabase.all[first + 1 - side],
                 now: call.wallTime,
-                mayNameDates: !world.swarm.faults.contains(.clocksBehind)
+                mayNameDates: !world.swarm.faults.contains(.clocksBehind) && call.process.knowsDate
             )
             model.now = UInt64(call.wallTime)
             drawer.forbidden =

@@ -125,6 +125,9 @@ extension RequestTransaction {
 }
 
 extension SimProcess {
+    /// A node goes by its wall clock until a leader has told it the time.
+    var knowsDate: Bool { node.wallError == 0 || engine?.context.date.isAgreed == true }
+
     func scriptHost(for connection: Connection, context: FixedContext) -> ScriptHost? {
         guard let budget = engine?.context.budget else { return nil }
         let shared = scripts.loop(connection.port.loop, budget)

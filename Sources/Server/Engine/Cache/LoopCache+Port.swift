@@ -20,7 +20,7 @@ extension LoopCache: CachePort {
 
     var sharesLines: Bool { loop.context.loops.count > 1 }
 
-    var today: UInt64 { clock.unixMilliseconds }
+    var today: UInt64 { UInt64(clamping: loop.context.date.microseconds / 1_000) }
 
     var countedHits: Int { Int(counts.hits) }
 

@@ -18,6 +18,7 @@ package final class NodeContext: @unchecked Sendable {
     package let node: NodeID
     package let directory: DataDirectory
     package let clock: NodeClock
+    package let date: SharedDate
     let configuration: EngineConfiguration
     package let cache: NodeCache
     /// The newest map. Each loop has its own copy, which needs no lock.
@@ -89,6 +90,7 @@ package final class NodeContext: @unchecked Sendable {
         directory = environment.directory
         node = directory.node
         clock = directory.clock
+        date = SharedDate(clock)
         links = environment.links
         workers = environment.workers
         metrics = environment.metrics

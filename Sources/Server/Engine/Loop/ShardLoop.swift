@@ -209,6 +209,7 @@ package final class ShardLoop: @unchecked Sendable {
         let longestRest = context.configuration.replica.raft.electionMin
         for case .some(let replica) in hosted where timersMayFire || replica.isLeader {
             guard now >= replica.restsUntil else { continue }
+            if let agreed = replica.replica.agreedDate(at: now) { context.date.note(agreed: agreed, at: now) }
             let due = replica.replica.nextTick(now: now)
             guard now >= due else {
                 if !replica.isDirty { replica.restsUntil = min(due, now + longestRest) }
