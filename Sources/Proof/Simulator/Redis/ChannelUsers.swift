@@ -28,6 +28,7 @@ final class ChannelUsers {
     private static let channel = "news"
     /// The hub's patience on the fastest clock.
     private static let shortestPatience = Interval.milliseconds(100)
+    private static let hubCommands: [String] = ["PUBLISH", "SPUBLISH", "PUBSUB"]
     private static let topic = Topic(Array(channel.utf8))
 
     private unowned let users: RedisUsers
@@ -77,6 +78,7 @@ final class ChannelUsers {
             let question = ChannelQuestion.subscribers([Self.topic.name])
             hub.ask(question, for: connection.caller.login, on: connection.port.loop) { [weak self] result in
                 guard let self else { return }
+                noteWait(of: process, since: began)
                 guard case .scripted(.array(let pair)) = result, case .integer(let count) = pair.last else {
                     return world.violations.expect(
                         !users.isCalm(since: began),
@@ -90,9 +92,13 @@ final class ChannelUsers {
     }
 
     func noteEnd(of call: RedisCall) {
-        let usesHub = call.batches.contains { $0.steps.contains { $0.words[0].hasPrefix("PUB") } }
-        guard usesHub, world.now.since(call.began) > Self.shortestPatience else { return }
-        if !impatient.contains(where: { $0 === call.process }) { impatient.append(call.process) }
+        let usesHub = call.batches.contains { $0.steps.contains { Self.hubCommands.contains($0.words[0]) } }
+        if usesHub { noteWait(of: call.process, since: call.began) }
+    }
+
+    private func noteWait(of process: SimProcess, since began: WorldTime) {
+        guard world.now.since(began) > Self.shortestPatience else { return }
+        if !impatient.contains(where: { $0 === process }) { impatient.append(process) }
     }
 
     private func subscribe(at process: SimProcess) {
