@@ -215,7 +215,7 @@ package struct PlantedBug: Sendable {
             others: [.commitOrder, .exactlyOnce]
         ),
         PlantedBug(name: "reads-not-held", scenario: "commits-lag", checker: .commitOrder, seeds: 10, knownSeed: 6),
-        PlantedBug(name: "repeated-commit", scenario: "commits-lag", checker: .exactlyOnce, seeds: 100, knownSeed: 14),
+        PlantedBug(name: "repeated-commit", scenario: "commits-lag", checker: .exactlyOnce, seeds: 100, knownSeed: 196),
         PlantedBug(
             name: "conditions-ignored",
             scenario: "commits",
