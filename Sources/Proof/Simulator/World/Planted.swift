@@ -366,10 +366,10 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "late-pop-dropped", scenario: "trouble", checker: .cacheDurability, seeds: 200, knownSeed: 9),
         PlantedBug(
             name: "late-pop-unfollowed",
-            scenario: "trouble",
+            scenario: "blocking-pops",
             checker: .cacheDurability,
             seeds: 200,
-            knownSeed: 7
+            knownSeed: 6
         ),
         PlantedBug(name: "answered-before-messages", scenario: "trouble", checker: .channels, seeds: 200, knownSeed: 4),
         PlantedBug(
