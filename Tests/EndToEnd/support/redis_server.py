@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 import contextlib
 import subprocess
+import unittest
 
-import pytest
 import redis
 
 from harness import HOST, ROOT, eventually, free_port, lacks, spawn
@@ -29,5 +29,6 @@ def redis_server(folder, password=None, settings="", program="redis-server"):
 def control_server(folder, settings=""):
     """Runs a current Redis, as `redis_server` does."""
     if reason := lacks(CONTROL):
-        pytest.skip(reason)
+        # pytest takes this for a skip. The runs of libraries use this file too, and have no pytest.
+        raise unittest.SkipTest(reason)
     return redis_server(folder, settings=settings, program=CONTROL)
