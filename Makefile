@@ -9,7 +9,8 @@ MAKEFLAGS += --no-print-directory
 
 # ARGS is passed on to the program that a target runs: make run ARGS=--no-stay
 ARGS ?=
-# BENCH is what `make bench` measures: locks, queues or cache alone, or all of them beside the installed peers.
+# BENCH is what `make bench` measures: locks, queues or cache alone, all of them beside the installed peers, or the
+# sweep of Redis' commands.
 BENCH ?= $(if $(ARGS)$(PROTECTED),locks,all)
 # PROTECTED is a folder that `syncline init` wrote. `make cluster` and `make bench` then run its nodes.
 export PROTECTED ?=
@@ -173,10 +174,10 @@ s3-run: $(BUILT) ## Upload backups to an S3 server on loopback with rclone, brea
 .PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures lock-figures
 .PHONY: memory-figures fifo-figures collection-figures size-figures
 
-bench: $(BUILT) ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
-ifeq ($(BENCH),all)
+bench: $(BUILT) ## Compare with the installed peers and write a report, or run one bench (BENCH=sweep, locks, queues or cache).
+ifneq ($(filter all sweep,$(BENCH)),)
 	@scripts/setup.sh peers
-	@SYNCLINE_BINARY="$(BINARY)" python3 -B -m benchmarks.compare $(ARGS)
+	@SYNCLINE_BINARY="$(BINARY)" python3 -B -m benchmarks.$(subst all,compare,$(BENCH)) $(ARGS)
 else
 	@SYNCLINE_BINARY="$(BINARY)" scripts/cluster.sh "$(BINARY)" bench $(BENCH) $(ARGS)
 endif

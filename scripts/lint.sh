@@ -28,7 +28,9 @@ case ${1:-} in
             benchmarks/runs/{applications,workers,members,collection_figures,valkey_tests,s3_run}.py \
             benchmarks/runs/sqs_clients/*.py
         mypy --strict --ignore-missing-imports benchmarks/runs/programs/*.py
-        mypy --strict --follow-imports=silent --package benchmarks.stages --module benchmarks.compare.delay
+        mypy --strict --follow-imports=silent --package benchmarks.stages --package benchmarks.sweep \
+            --module benchmarks.compare.delay --module benchmarks.compare.bench \
+            --module benchmarks.compare.servers.majority
         ;;
     shellcheck)
         need shellcheck

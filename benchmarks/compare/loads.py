@@ -38,11 +38,6 @@ class Load:
         return 2 if self.bench == "locks" else 1
 
     @property
-    def replies(self) -> int:
-        """A transaction is sent as one request, and each of its commands has a reply."""
-        return 4 if self.kind == "multi" else 1
-
-    @property
     def reads(self) -> bool:
         """Such a load needs its keys to be there."""
         return self.kind in ("get", "mget", "mixed", "http")

@@ -7,7 +7,7 @@ Command = Sequence[str | bytes | int]
 ADD = {"hash": "HSET", "set": "SADD", "sorted set": "ZADD", "list": "RPUSH", "stream": "XADD"}
 COUNT = {"hash": "HLEN", "set": "SCARD", "sorted set": "ZCARD", "list": "LLEN", "stream": "XLEN"}
 # XADD takes one entry, and a million round trips would take minutes.
-ADD_ENTRIES = "for at = 1, #ARGV, 2 do redis.call('XADD', KEYS[1], ARGV[at], 'f', ARGV[at + 1]) end"
+ADD_ENTRIES = "for at = 1, #ARGV, 2 do redis.call('XADD', KEYS[1], ARGV[at], 'f', ARGV[at + 1]) end return 1"
 
 
 def member(number: int) -> str:

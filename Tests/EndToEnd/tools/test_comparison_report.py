@@ -21,6 +21,7 @@ from harness import ROOT, environment, program, run, same
 
 pytestmark = pytest.mark.deep
 
+PING = resp.encode("PING")
 CALL, TRAILERS = etcd.frame(etcd.DATA, 0, 1), etcd.frame(etcd.HEADERS, etcd.END_STREAM, 3)
 DELIVERY = rabbitmq.method((60, 60), rabbitmq.short("worker"), struct.pack(">Q", 7))
 
@@ -30,13 +31,14 @@ def generator(tmp_path_factory):
     return measure.Generator(tmp_path_factory.mktemp("generator"), warmup=0, seconds=2e-9)
 
 
-def generate(generator, protocol, answers, depth=1, request=b"?", kind="publish"):
+def generate(generator, protocol, answers, depth=1, request=None, once=False):
     """Returns the operations counted and the bytes sent. Each answer arrives a byte at a time, and after the end."""
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
     for byte in answers:
         ours.send(bytes([byte]))
-    load = loads.Load("test", "queues", kind, "Test", 1, depth)
-    counts = generator.run(protocol, load, [types.SimpleNamespace(socket=theirs, requests=[request])])
+    load = loads.Load("test", "queues", "publish", "Test", 1, depth)
+    request = request or (PING if protocol == "resp" else b"?")
+    counts = generator.run(protocol, load, [types.SimpleNamespace(socket=theirs, requests=[request])], once)
     theirs.close()
     return counts["all_operations"], b"".join(iter(lambda: ours.recv(1000), b""))
 
@@ -47,16 +49,18 @@ def confirm(tag, multiple, number=80):
 
 @pytest.mark.needs("c-compiler")
 @pytest.mark.parametrize("protocol, answers, options, counted, sent", [
-    ("resp", b"+OK\r\n$4\r\n\r\n-a\r\n*2\r\n:1\r\n:2\r\n", {"depth": 3}, 3, b"???"),
+    ("resp", b"+OK\r\n$4\r\n\r\n-a\r\n*2\r\n:1\r\n:2\r\n", {"depth": 3}, 3, 3 * PING),
+    ("resp", b":-1\r\n", {"depth": 3, "once": True}, 1, PING),
     ("resp", b">3\r\n+queue-message\r\n$1\r\nq\r\n%1\r\n+receipt\r\n$1\r\nr\r\n:1\r\n", {}, 1,
-     b"?" + resp.encode("QUEUE.ACK", "q", "r")),
+     PING + resp.encode("QUEUE.ACK", "q", "r")),
     ("nats", b'PING\r\nMSG i 1 9\r\n{"seq":1}\r\n', {}, 1, b"?PONG\r\n"),
     ("amqp", DELIVERY + confirm(1, False) + confirm(4, True), {"depth": 4}, 4, b"????" + confirm(7, False)),
     ("grpc", CALL + TRAILERS, {"request": CALL}, 1, etcd.frame(etcd.DATA, 0, 3)),
     ("grpc", CALL + CALL + TRAILERS + TRAILERS, {"request": CALL, "depth": 2}, 2,
      etcd.frame(etcd.DATA, 0, 3) + etcd.frame(etcd.DATA, 0, 5)),
-    ("resp", b"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n:1\r\n" * 2, {"kind": "multi", "depth": 2}, 2, b"??"),
-], ids=["resp", "resp-push", "nats", "amqp", "grpc", "grpc-pipelined", "resp-multi"])
+    ("resp", b"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n:1\r\n" * 2, {"request": 4 * PING, "depth": 2}, 2,
+     8 * PING),
+], ids=["resp", "resp-once", "resp-push", "nats", "amqp", "grpc", "grpc-pipelined", "resp-multi"])
 def test_successes_are_counted_and_answered(generator, protocol, answers, options, counted, sent):
     same(generate(generator, protocol, answers, **options), (counted, sent))
 
@@ -69,7 +73,7 @@ def test_successes_are_counted_and_answered(generator, protocol, answers, option
 ], ids=["resp-error", "resp-null", "grpc-trailers", "nats-error", "nats-status", "amqp-nack"])
 def test_a_refusal_is_not_counted(generator, protocol, answer):
     with pytest.raises(base.BenchError, match="no success"):
-        generate(generator, protocol, answer, request=CALL)
+        generate(generator, protocol, answer, request=CALL if protocol == "grpc" else None)
 
 
 def series(*rates, busy=0.5):
@@ -201,8 +205,8 @@ def test_an_older_program_is_a_peer(tmp_path, old_program):
 @pytest.mark.parametrize("variables, ending", [
     ([], "benchmarks.compare"), (["BENCH=all", "ARGS=--rounds 1"], "compare --rounds 1"),
     (["ARGS=--clients 1"], "bench locks --clients 1"), (["PROTECTED=x"], "bench locks"),
-    (["BENCH=cache", "ARGS=get"], "bench cache get"),
-], ids=["default", "all", "arguments", "protected", "cache"])
+    (["BENCH=cache", "ARGS=get"], "bench cache get"), (["BENCH=sweep", "ARGS=--spread"], "benchmarks.sweep --spread"),
+], ids=["default", "all", "arguments", "protected", "cache", "sweep"])
 def test_make_keeps_the_single_benches(variables, ending):
     printed = run("env", "-i", "make", "--dry-run", "bench", *variables, cwd=ROOT).stdout
     assert printed.strip().endswith(ending), printed

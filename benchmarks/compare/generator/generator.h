@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { BUFFER_BYTES = 1 << 20, MAX_DEPTH = 256 };
+enum { BUFFER_BYTES = 1 << 24, MAX_DEPTH = 256 };
 
 typedef struct {
     size_t length;
@@ -18,15 +18,27 @@ typedef struct {
 } Bytes;
 
 typedef struct {
+    Bytes text;
+    uint64_t replies;
+} Request;
+
+// How far a RESP frame has been read, so that a long one is read only once.
+typedef struct {
+    size_t used;
+    long missing;
+} Progress;
+
+typedef struct {
     int socket;
     // The requests are sent in a circle. A consumer has none, and only acknowledges what is pushed to it.
-    Bytes *requests;
+    Request *requests;
     size_t request_count;
     uint64_t sent, answered;
     uint64_t began[MAX_DEPTH];
     Bytes input, output;
     // The replies that have arrived to the oldest request in flight.
     uint64_t replies;
+    Progress progress;
     // The gRPC calls that have a message and have not ended. One that ends without a message has failed.
     uint64_t messages;
 } Connection;
@@ -35,6 +47,8 @@ typedef struct {
 typedef size_t Reader(Connection *connection, const char *input, size_t length);
 Reader read_resp, read_http, read_grpc, read_nats, read_amqp;
 
+// Returns how many RESP commands a request consists of.
+uint64_t count_commands(Bytes request);
 // Gives the frames of a gRPC request the id of the connection's next stream.
 void number_stream(const Connection *connection, char *frames, size_t length);
 

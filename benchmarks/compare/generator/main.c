@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Usage: generator PROTOCOL DEPTH STEPS REPLIES WARMUP SECONDS
+// Usage: generator PROTOCOL DEPTH STEPS ONCE WARMUP SECONDS
 //
-// An operation consists of STEPS requests, each of which is answered by REPLIES replies, and each connection keeps
-// DEPTH requests in flight. Standard input has the number of connections and, for each, an inherited socket, the number
-// of its requests, and each request after its length. These numbers have 32 bits in the machine's byte order. The
-// result is printed as JSON.
+// An operation consists of STEPS requests, and each connection keeps DEPTH requests in flight. If ONCE is 1, no request
+// is repeated, so the run may end early. Standard input has the number of connections and, for each, an inherited
+// socket, the number of its requests, and each request after its length. These numbers have 32 bits in the machine's
+// byte order. The result is printed as JSON.
 #include "generator.h"
 
 #include <err.h>
@@ -18,7 +18,8 @@
 enum { SUB_BUCKETS = 64, BUCKETS = 64 * SUB_BUCKETS, MAX_EVENTS = 256, SILENCE_SECONDS = 30 };
 
 static Reader *reader;
-static uint64_t depth, steps, replies, now, start, end;
+static bool is_once;
+static uint64_t depth, steps, now, start, end;
 static uint64_t in_flight, all_operations, all_deliveries, operations, deliveries, latencies[BUCKETS];
 
 static uint64_t nanoseconds(clockid_t clock) {
@@ -54,7 +55,7 @@ char *append(Connection *connection, const void *bytes, size_t length) {
 
 void count_answer(Connection *connection) {
     if (connection->answered == connection->sent) errx(1, "The server answered a request that was not sent.");
-    if (++connection->replies < replies) return;
+    if (++connection->replies < connection->requests[connection->answered % connection->request_count].replies) return;
     connection->replies = 0;
     in_flight--;
     if (++connection->answered % steps != 0) return;
@@ -73,13 +74,14 @@ static void send_requests(Connection *connection) {
     while (connection->request_count > 0 && connection->sent - connection->answered < depth) {
         // An operation that has begun is finished after the end, so that no lock stays held.
         if (now >= end && connection->sent % steps == 0) break;
-        Bytes request = connection->requests[connection->sent % connection->request_count];
+        if (is_once && connection->sent == connection->request_count) break;
+        Bytes request = connection->requests[connection->sent % connection->request_count].text;
         char *copy = append(connection, request.bytes, request.length);
         if (reader == read_grpc) number_stream(connection, copy, request.length);
         connection->began[connection->sent++ % MAX_DEPTH] = now;
         in_flight++;
     }
-    // What is in flight is much less than a socket's buffer, so a send does not have to wait.
+    // Only a large value makes a send wait, and the server then has no answer for this connection.
     ssize_t length = connection->output.length;
     if (length > 0 && send(connection->socket, connection->output.bytes, length, MSG_NOSIGNAL) != length)
         err(1, "The server does not take the requests");
@@ -116,19 +118,20 @@ static uint32_t read_number(void) { return *(uint32_t *)read_input(&(uint32_t){0
 static void read_connection(Connection *connection) {
     connection->socket = read_number();
     connection->request_count = read_number();
-    connection->requests = allocate(connection->request_count * sizeof(Bytes));
+    connection->requests = allocate(connection->request_count * sizeof(Request));
     for (size_t index = 0; index < connection->request_count; index++) {
         size_t length = read_number();
-        connection->requests[index] = (Bytes){length, read_input(allocate(length), length)};
+        Bytes text = {length, read_input(allocate(length), length)};
+        connection->requests[index] = (Request){text, reader == read_resp ? count_commands(text) : 1};
     }
     connection->input.bytes = allocate(BUFFER_BYTES);
     connection->output.bytes = allocate(BUFFER_BYTES);
 }
 
-static void print_result(double busy) {
+static void print_result(double seconds, double used) {
     printf("{\"operations\": %" PRIu64 ", \"all_operations\": %" PRIu64, operations, all_operations);
     printf(", \"deliveries\": %" PRIu64 ", \"all_deliveries\": %" PRIu64, deliveries, all_deliveries);
-    printf(", \"busy\": %.3f, \"latencies\": [[0, 0]", busy);
+    printf(", \"seconds\": %.9f, \"busy\": %.3f, \"latencies\": [[0, 0]", seconds, used / seconds);
     for (int bucket = 0; bucket < BUCKETS; bucket++)
         if (latencies[bucket] > 0) printf(", [%" PRIu64 ", %" PRIu64 "]", latency_of(bucket), latencies[bucket]);
     puts("]}");
@@ -144,11 +147,11 @@ static Reader *reader_of(const char *protocol) {
 }
 
 int main(int count, char **arguments) {
-    if (count != 7) errx(2, "Usage: generator PROTOCOL DEPTH STEPS REPLIES WARMUP SECONDS");
+    if (count != 7) errx(2, "Usage: generator PROTOCOL DEPTH STEPS ONCE WARMUP SECONDS");
     reader = reader_of(arguments[1]);
     depth = atoi(arguments[2]);
     steps = atoi(arguments[3]);
-    replies = atoi(arguments[4]);
+    is_once = atoi(arguments[4]);
     if (depth < 1 || steps < 1 || depth + steps > MAX_DEPTH) errx(2, "DEPTH or STEPS is out of range.");
 
     size_t connection_count = read_number();
@@ -173,5 +176,5 @@ int main(int count, char **arguments) {
             send_requests(events[index].data.ptr);
         }
     }
-    print_result((double)(nanoseconds(CLOCK_PROCESS_CPUTIME_ID) - used_before) / (double)(now - began));
+    print_result((now - began) / 1e9, (nanoseconds(CLOCK_PROCESS_CPUTIME_ID) - used_before) / 1e9);
 }

@@ -11,33 +11,41 @@ static const char *after(const char *text, const char *input, size_t length) {
     return found ? found + strlen(text) : NULL;
 }
 
-static size_t resp_length(const char *input, size_t length) {
-    size_t used = 0;
-    for (long missing = 1; missing > 0; missing--) {
-        const char *newline = memchr(input + used, '\n', length - used);
+static size_t resp_length(Progress *progress, const char *input, size_t length) {
+    if (progress->used == 0) progress->missing = 1;
+    for (; progress->missing > 0; progress->missing--) {
+        const char *line = input + progress->used, *newline = memchr(line, '\n', length - progress->used);
         if (!newline) return 0;
-        char kind = input[used];
-        long count = strchr("$*>%", kind) ? atol(input + used + 1) : -1;
-        used = newline + 1 - input;
-        if (count < 0) continue;
-        if (kind == '$') used += count + 2;
-        else missing += kind == '%' ? 2 * count : count;
-        if (used > length) return 0;
+        long count = strchr("$*>%", *line) ? atol(line + 1) : -1;
+        size_t next = newline + 1 - input + (*line == '$' && count >= 0 ? count + 2 : 0);
+        if (next > length) return 0;
+        progress->used = next;
+        if (*line != '$' && count > 0) progress->missing += *line == '%' ? 2 * count : count;
     }
-    return used;
+    size_t frame = progress->used;
+    progress->used = 0;
+    return frame;
+}
+
+uint64_t count_commands(Bytes request) {
+    uint64_t count = 0;
+    for (size_t used = 0, frame; (frame = resp_length(&(Progress){0}, request.bytes + used, request.length - used));
+         used += frame)
+        count++;
+    return count;
 }
 
 static void append_resp_value(Connection *connection, const char *name, const char *frame, size_t length) {
     const char *value = after(name, frame, length);
     if (!value) refused(frame, length);
-    append(connection, value, resp_length(value, frame + length - value));
+    append(connection, value, resp_length(&(Progress){0}, value, frame + length - value));
 }
 
 size_t read_resp(Connection *connection, const char *input, size_t length) {
-    size_t frame = resp_length(input, length);
+    size_t frame = resp_length(&connection->progress, input, length);
     if (frame == 0) return 0;
     // Null stands for a lock that was not granted or a key that is missing.
-    if (input[0] == '-' || input[0] == '_' || input[1] == '-') refused(input, frame);
+    if (input[0] == '-' || input[0] == '_' || (input[0] != ':' && input[1] == '-')) refused(input, frame);
     if (input[0] == '>') {
         append_text(connection, "*3\r\n$9\r\nQUEUE.ACK\r\n");
         append_resp_value(connection, "queue-message\r\n", input, frame);

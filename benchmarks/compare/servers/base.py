@@ -147,6 +147,10 @@ class Server(ABC):
             return None if load.consumers else messages
         return self.remove_counter(name) if load.bench == "hot-keys" else None
 
+    def batch(self, load: Load) -> int:
+        """Returns how many operations each of the prepared requests holds."""
+        return 1
+
     def spread(self, load: Load) -> list[int]:
         """Returns a port for each connection of a load, taking the nodes in turn."""
         return [self.ports[(self.first_node + index) % self.nodes] for index in range(load.clients + load.consumers)]

@@ -313,11 +313,15 @@ class Redis(RESPServer):
     def start(self) -> None:
         """Starts the node."""
         self.read_version()
-        # It listens only on loopback, but the protected mode of Redis 7.0 would take CLIENT_HOST for another machine.
-        self.spawn(self.program, "--bind", HOST, "--port", self.ports[0], "--save", "", "--appendonly", "yes",
-                   "--appendfsync", "always", "--protected-mode", "no")
+        self.spawn_node(self.ports[0])
         rights = ("on", f">{USER_TOKEN}", "~token:*", "+@all")
         self.retry(lambda: RESPConnection(self.ports[0]).call("ACL", "SETUSER", USER, *rights))
+
+    def spawn_node(self, port: int, *settings: object) -> None:
+        """Starts a process that syncs each write."""
+        # It listens only on loopback, but the protected mode of Redis 7.0 would take CLIENT_HOST for another machine.
+        self.spawn(self.program, "--bind", HOST, "--port", port, "--save", "", "--appendonly", "yes",
+                   "--appendfsync", "always", "--protected-mode", "no", *settings)
 
     def requests(self, load: Load, name: str, connection: RESPConnection, index: int) -> list[bytes]:
         """Loads the script for locks."""
