@@ -174,7 +174,7 @@ s3-run: $(BUILT) ## Upload backups to an S3 server on loopback with rclone, brea
 .PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures lock-figures
 .PHONY: memory-figures fifo-figures collection-figures size-figures
 
-bench: $(BUILT) ## Compare with the installed peers and write a report, or run one bench (BENCH=sweep, locks, queues or cache).
+bench: $(BUILT) ## Compare with the installed peers, or run one bench (BENCH=sweep, locks, queues or cache).
 ifneq ($(filter all sweep,$(BENCH)),)
 	@scripts/setup.sh peers
 	@SYNCLINE_BINARY="$(BINARY)" python3 -B -m benchmarks.$(subst all,compare,$(BENCH)) $(ARGS)

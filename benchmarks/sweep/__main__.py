@@ -27,11 +27,13 @@ def run_rounds(choice: Choice, targets: list[Target], rounds: int) -> dict[str, 
     series = {target.server.name: Series(target.server.title, target.server.weaker) for target in targets}
     for target in targets:
         target.prepare(choice, requests)
+    size = len(requests) // rounds
     for number in range(rounds):
+        # The calls keep their order, because a later XTRIM leaves an earlier one nothing to do.
+        share = requests[number * size:(number + 1) * size] if choice.writes else requests
         for turn in range(len(targets)):
             target = targets[(number + turn) % len(targets)]
             wait_until_idle([each.server for each in targets])
-            share = requests[number::rounds] if choice.writes else requests
             series[target.server.name].samples.append(target.measure(share, choice.writes))
     return series
 
@@ -52,7 +54,7 @@ def main() -> Results:
     rows = [row for row in rows if not options.commands or row.name in options.commands]
     with bench(options, [Majority], "sweep") as (servers, generator, results):
         if not isinstance(servers[-1], Majority):
-            raise BenchError(" ".join(["The sweep needs valkey-server.", *results.failures]))
+            raise BenchError(" ".join(results.failures) or "The sweep needs valkey-server. Put it on the path.")
         choices = choose(rows, options.shapes, Trial(servers[-1].ports[0]))
         targets = [Target(server, generator, options.spread) for server in servers]
         for number, choice in enumerate(choices, start=1):

@@ -165,5 +165,3 @@ def candidates(row: Row, shape: str) -> Iterator[Calls]:
             for kind, has_own_keys in itertools.product(kinds, ownership):
                 yield Calls(row, shape, kind, words, dict.fromkeys(KEY_NAMES, key) | dict(zip(names, meanings)),
                             has_own_keys)
-
-

@@ -30,8 +30,8 @@ def key(number: int) -> str:
 
 @functools.cache
 def document(size: int, filling: str = "x") -> str:
-    """Returns JSON of about this many bytes, so that scripts can decode it."""
-    record = {"id": 12345, "name": filling * 44, "tags": ["red", "green"]}
+    """Returns JSON of this many bytes, so that scripts can decode it."""
+    record = {"id": 12345, "name": filling * 47, "tags": ["red", "green"]}
     return json.dumps([record] * (size // SMALL_BYTES))
 
 
