@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclinePorts
+import SynclinePrimitives
 import SynclineReplica
 import Testing
 
@@ -35,5 +37,25 @@ struct ScanCursorsTests {
         }
         #expect(cursors.cursor(after: slots - 1) == 0)
         #expect(cursors.place(.max) == nil)
+    }
+
+    @Test("a key comes once although a moving slot's page ends just after it", arguments: [1, 8, 1_024])
+    func pagesThatEndBetweenCursors(slots: Int) {
+        let position = { (key: CacheKey) in SlotPlace.position(of: key.hash) }
+        let keys = (0..<50).map { CacheKey("key:\($0)") }.sorted { $0.hash < $1.hash }
+        var (cursor, listed) = (UInt64(0), [CacheKey]())
+        var walk = PageWalk(from: cursor, count: 1, slots: slots)
+        while let key = keys.first(where: { position($0) >= walk.place }) {
+            guard let page = walk.add([key], next: position(key) + 1) else { continue }
+            #expect(page.next > cursor)
+            (cursor, listed) = (page.next, listed + page.keys)
+            walk = PageWalk(from: cursor, count: 1, slots: slots)
+        }
+        while cursor != 0 {
+            guard let page = walk.add([], next: 0) else { continue }
+            (cursor, listed) = (page.next, listed + page.keys)
+            walk = PageWalk(from: cursor, count: 1, slots: slots)
+        }
+        #expect(listed == keys)
     }
 }

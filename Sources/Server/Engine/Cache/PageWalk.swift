@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
 import SynclinePorts
+import SynclinePrimitives
 import SynclineReplica
 
 /// A client's page of `SCAN`, while it is being gathered from the pages of slots.
@@ -28,13 +29,18 @@ struct PageWalk {
 
     /// Takes the slot's page, and returns the client's if that is complete.
     mutating func add(_ found: [CacheKey], next: UInt64) -> CachePage? {
+        let after = next == 0 ? cursors.cursor(after: slot) : cursors.cursor(slot, next)
+        if next != 0, after > first {
+            // The cursor is rounded down, and the next page has the keys from there on.
+            let end = cursors.place(after)?.place ?? next
+            return CachePage(keys: keys + found.filter { SlotPlace.position(of: $0.hash) < end }, next: after)
+        }
         keys += found
         place = next
-        let after = next == 0 ? cursors.cursor(after: slot) : cursors.cursor(slot, next)
         // The walk has not come far enough for a client's cursor to tell: it would begin there again.
-        if next != 0, after <= first { return nil }
+        guard next == 0 else { return nil }
         // As in Redis, a page that is large enough for a small database has all its keys.
-        guard next == 0, after != 0, keys.count < count, !(slot + 1).isMultiple(of: Self.slotsPerPage) else {
+        guard after != 0, keys.count < count, !(slot + 1).isMultiple(of: Self.slotsPerPage) else {
             return CachePage(keys: keys, next: after)
         }
         slot += 1

@@ -5,7 +5,7 @@ import SynclineReplica
 /// A client's cursors of `SCAN`: the slot, and below it the place where the walk goes on there.
 ///
 /// They have 14 digits at most, because Lua's `tostring` rounds a longer number. That leaves a place fewer bits than
-/// its shard has for it, so it is rounded down: keys may come twice.
+/// its shard has for it, so it is rounded down, and `PageWalk` ends the page there.
 package struct ScanCursors {
     package static let bits = 46
 
