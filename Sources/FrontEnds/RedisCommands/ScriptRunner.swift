@@ -39,6 +39,8 @@ final class ScriptRunner: ScriptRun {
     /// The database, or nil if the script's last SELECT was refused, which `pcall` may have hidden.
     private var database: CacheDatabase?
     private(set) var calls = 0
+    /// The work of a call that has ended its step by waiting.
+    private var waitingSteps = 0
     private(set) var exceededLimit: Problem?
 
     init(_ program: ScriptProgram, _ call: ScriptCall, _ host: ScriptHost, _ context: any CommandContext) {
@@ -58,7 +60,7 @@ final class ScriptRunner: ScriptRun {
 
     var usedMemory: Int { machine.usedMemory }
 
-    func takeUsedSteps() -> Int { machine.takeUsedSteps() }
+    func takeUsedSteps() -> Int { machine.takeUsedSteps() + exchange(&waitingSteps, with: 0) }
 
     func advance(on overlay: inout TransactionOverlay) -> ScriptProgress {
         if let counting { return .asks(.count(CacheDatabase.all[counting.keys.count])) }
@@ -75,8 +77,10 @@ final class ScriptRunner: ScriptRun {
                 let command = try RESPArguments.lending(words) { arguments throws(RedisError) in
                     try call(arguments, steps: &steps)
                 }
-                // What has to wait is performed again by the next step, which tells what it waits for.
-                if let command, perform(command, on: &overlay) != nil { pending = command }
+                if let command, let wait = perform(command, on: &overlay) {
+                    (pending, waitingSteps) = (command, steps)
+                    return wait
+                }
             } catch {
                 machine.resume(with: .error(error.line))
             }

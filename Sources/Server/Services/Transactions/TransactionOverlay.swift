@@ -169,10 +169,9 @@ package struct TransactionOverlay {
     package func missing(for request: CacheRequest) -> [CacheKey] {
         guard source == nil else { return [] }
         if case .read(let key) = request { return knows(key) ? [] : [key] }
-        return request.consultedKeys.filter { [isRemoval = sweep != nil && request.isRemoval] key in
-            if isRemoval, sweep?.isListed(key) == true { return false }
-            return !knows(key)
-        }.distinct
+        let (keys, isRemoval) = (request.consultedKeys, sweep != nil && request.isRemoval)
+        if keys.count == 1, !isRemoval { return knows(keys[0]) ? [] : keys }
+        return keys.filter { !(isRemoval && sweep?.isListed($0) == true) && !knows($0) }.distinct
     }
 
     /// A key that an earlier member of a round has changed is no longer as it was watched.

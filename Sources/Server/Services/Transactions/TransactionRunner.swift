@@ -83,12 +83,17 @@ final class TransactionRunner {
     /// Reads the keys without lines and without waiting for their holders. `next` gets those that it could not read.
     func peek(_ keys: [CacheKey], maxBytes: Int, timeout: Interval, then next: @escaping ([CacheKey]) -> Void) {
         port.peek(keys, maxBytes: maxBytes, timeout: timeout) { [self] found in
-            for case (let key, let value?) in zip(keys, found) {
-                overlay.learn(key, value)
+            var missing: [CacheKey] = []
+            for place in keys.indices {
+                guard let value = found[place] else {
+                    missing.append(keys[place])
+                    continue
+                }
+                overlay.learn(keys[place], value)
                 hasPeeked = true
                 peekedBytes += value.bytes
             }
-            resume(with: zip(keys, found).filter { $0.1 == nil }.map(\.0), next)
+            resume(with: missing, next)
         }
     }
 
