@@ -37,15 +37,23 @@ package struct HyperLogLog: Sendable {
         bytes[15] & 0x80 != 0 ? nil : bytes[8..<16].reversed().reduce(0) { $0 << 8 | UInt64($1) }
     }
 
-    package func registers() throws(CacheRefusal) -> [UInt8] {
-        guard !isDense else { return (0..<Self.registerCount).map(denseRegister) }
-        var registers: [UInt8] = []
-        var offset = Self.headerBytes
-        while let run = Run(in: bytes, at: &offset), registers.count <= Self.registerCount {
-            registers += repeatElement(run.value, count: run.length)
+    package func registers() throws(CacheRefusal) -> [UInt8] { try Self.registers(ofUnion: [self]) }
+
+    /// Raises each of the registers to its own. Returns false if it is damaged.
+    private func add(to registers: UnsafeMutableBufferPointer<UInt8>) -> Bool {
+        guard !isDense else {
+            addDense(to: registers)
+            return true
         }
-        guard registers.count == Self.registerCount, offset == bytes.count else { throw .damagedHyperLogLog }
-        return registers
+        var (offset, first) = (Self.headerBytes, 0)
+        while let run = Run(in: bytes, at: &offset) {
+            guard first + run.length <= Self.registerCount else { return false }
+            if run.value > 0 {
+                for place in first..<first + run.length { registers[place] = max(registers[place], run.value) }
+            }
+            first += run.length
+        }
+        return first == Self.registerCount && offset == bytes.count
     }
 
     // MARK: Changing
@@ -76,11 +84,8 @@ package struct HyperLogLog: Sendable {
 
     package static func registers(ofUnion counters: [HyperLogLog]) throws(CacheRefusal) -> [UInt8] {
         var highest = [UInt8](repeating: 0, count: registerCount)
-        for counter in counters {
-            for (register, value) in try counter.registers().enumerated() {
-                highest[register] = max(highest[register], value)
-            }
-        }
+        let areWhole = highest.withUnsafeMutableBufferPointer { highest in counters.allSatisfy { $0.add(to: highest) } }
+        guard areWhole else { throw .damagedHyperLogLog }
         return highest
     }
 
@@ -91,6 +96,20 @@ package struct HyperLogLog: Sendable {
         let first = Self.headerBytes + register * 6 / 8
         let pair = UInt16(bytes[first]) | (first + 1 < bytes.count ? UInt16(bytes[first + 1]) << 8 : 0)
         return UInt8(pair >> (register * 6 % 8) & 63)
+    }
+
+    /// Takes the four registers of three bytes at a time.
+    private func addDense(to registers: UnsafeMutableBufferPointer<UInt8>) {
+        bytes.withUnsafeBytes { bytes in
+            for group in 0..<Self.registerCount / 4 {
+                // The word begins one byte early, so that the last one ends with the string.
+                let word = bytes.loadUnaligned(fromByteOffset: Self.headerBytes &+ 3 &* group &- 1, as: UInt32.self)
+                for place in 0..<4 {
+                    let value = UInt8(truncatingIfNeeded: UInt32(littleEndian: word) &>> (8 + 6 * place) & 63)
+                    registers[4 &* group &+ place] = max(registers[4 &* group &+ place], value)
+                }
+            }
+        }
     }
 
     private mutating func setDense(_ register: Int, to value: UInt8) {

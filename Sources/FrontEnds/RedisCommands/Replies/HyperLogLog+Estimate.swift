@@ -11,14 +11,27 @@ extension HyperLogLog {
             return try HyperLogLog(read.value)
         }
         if reads.count == 1, let known = counters.first?.knownCount { return Int(known) }
-        var histogram = [Double](repeating: 0, count: 64)
-        for value in try registers(ofUnion: counters) { histogram[Int(value)] += 1 }
+        let histogram = histogram(of: try registers(ofUnion: counters))
         let size = Double(registerCount)
         var sum = size * tau(1 - histogram[highestValue] / size)
         for value in (1..<highestValue).reversed() { sum = (sum + histogram[value]) / 2 }
         sum += size * sigma(histogram[0] / size)
         let alpha = 0.721_347_520_444_481_7
         return Int(exactly: (alpha * size * size / sum).rounded()) ?? .max
+    }
+
+    /// Neighbours are often equal, so they are counted apart. Otherwise each addition would wait for the one before.
+    private static func histogram(of registers: [UInt8]) -> [Double] {
+        let (values, lanes) = (64, 4)
+        var counts = [UInt16](repeating: 0, count: values * lanes)
+        counts.withUnsafeMutableBufferPointer { counts in
+            registers.withUnsafeBufferPointer { registers in
+                for first in stride(from: 0, to: registers.count, by: lanes) {
+                    for lane in 0..<lanes { counts[Int(registers[first &+ lane]) &* lanes &+ lane] &+= 1 }
+                }
+            }
+        }
+        return (0..<values).map { Double(counts[$0 * lanes..<($0 + 1) * lanes].reduce(0, +)) }
     }
 
     /// The correction for the share of registers that are still zero.
