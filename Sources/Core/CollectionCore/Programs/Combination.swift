@@ -26,6 +26,8 @@ package struct Combination: Sendable, Equatable {
         fileprivate var candidates: ArraySlice<(source: Source, members: Members)>
         fileprivate let filters: ArraySlice<Source>
         fileprivate(set) var result: CollectionValue
+        /// The members of the result that are only counted, and not kept.
+        fileprivate var counted = 0
         /// The members that are being looked up, and the filters that they have yet to pass.
         fileprivate var batch: [Member] = []
         fileprivate var unpassed: ArraySlice<Source> = []
@@ -95,14 +97,29 @@ package struct Combination: Sendable, Equatable {
                 lookups.batch = try filter(lookups.batch, by: other, of: &keys)
                 continue
             }
-            if !keys.isTrial { for member in lookups.batch { lookups.result.apply(.put(member)) } }
-            let isEnough = if case .count(let limit) = goal { lookups.result.count >= limit } else { false }
-            guard !isEnough, takeBatch(&lookups, limits: limits) else {
+            if !keys.isTrial { keepBatch(&lookups) }
+            let count = lookups.counted + lookups.result.count
+            if case .count(let limit) = goal, count >= limit || lookups.candidates.isEmpty {
+                return .count(min(limit, count))
+            }
+            guard takeBatch(&lookups, limits: limits) else {
                 return answer(with: lookups.result.items, storing: lookups.result, in: &keys)
             }
         }
         progress.stage = .combining(self, lookups)
         return .nothing
+    }
+
+    /// Only a union meets a member twice. The others keep the order of their first source, which is that of a set.
+    private func keepBatch(_ lookups: inout Lookups) {
+        if kind != .union, case .count = goal {
+            lookups.counted += lookups.batch.count
+        } else if kind != .union, type == .set, !lookups.batch.isEmpty {
+            let end = lookups.result.count
+            lookups.result.apply(.splice(end..<end, ItemTree(lookups.batch.map { type.layout.item(name: $0.name) })))
+        } else {
+            for member in lookups.batch { lookups.result.apply(.put(member)) }
+        }
     }
 
     /// Returns false if no candidates are left.

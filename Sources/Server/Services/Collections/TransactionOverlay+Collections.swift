@@ -73,8 +73,10 @@ extension TransactionOverlay {
         }
         switch request {
         case .collections, .move:
-            guard request.consultedKeys.contains(where: { line(of: $0)?.draft.current.collection?.isStub == true })
-            else { return nil }
+            let stubs = request.consultedKeys.filter { line(of: $0)?.draft.current.collection?.isStub == true }
+            // A stub that has been found whole raises no further question.
+            let wholes = consultations.findings.count { if case .whole = $0 { true } else { false } }
+            guard stubs.distinct.count > wholes else { return nil }
             // A request cannot wait, so it is tried on a copy until it has all its answers.
             var trial = self
             trial.events = EventLog(isOn: false)
