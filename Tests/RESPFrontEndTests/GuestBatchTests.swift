@@ -48,6 +48,7 @@ struct GuestBatchTests {
             "SET a 1|COPY a b|RENAME a c|RENAMENX b c|RENAME none d|MGET a b c|DEL a",
             "HSET h f 1 g 2|HMGET h f x|HLEN h|HGETALL h|TYPE h|INCR h",
             "RPUSH l 1 2 3|LMOVE l m LEFT RIGHT|LPOP l|LRANGE l 0 -1|SADD s 1 2|SADD t 2|SINTERSTORE u s t",
+            "SET a foobar|BITCOUNT a|BITCOUNT a 5 -9 BIT|BITPOS a 0 1|BITPOS b 1|RPUSH l 1|BITCOUNT l|DEL a",
             "PFADD p 1 2|PFADD q 3|PFMERGE r p q|PFCOUNT r|DEL r",
             "SET a 1|PUBLISH news 1|MULTI|INCR a|LPUSH a 1|EXEC",
             "MULTI|SET a 1|KEYS *|DBSIZE|SCAN 0 MATCH a TYPE string|DEL a|KEYS a|EXEC",

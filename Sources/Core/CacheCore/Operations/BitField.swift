@@ -29,12 +29,14 @@ package struct BitField: Sendable, Equatable {
     }
 
     /// Bits behind the string's end are zero.
-    package func read(from bytes: [UInt8]) -> Int64 {
+    package func read(from bytes: UnsafeRawBufferPointer) -> Int64 {
         let bits = (offset..<offset + width).reduce(Int64(0)) { bits, place in
             bits << 1 | (place / 8 < bytes.count ? Int64(bytes[place / 8] >> (7 - place % 8) & 1) : 0)
         }
         return isSigned ? (bits << (64 - width)) >> (64 - width) : bits
     }
+
+    func read(from bytes: [UInt8]) -> Int64 { bytes.withUnsafeBytes { read(from: $0) } }
 
     /// Returns the step's answer, which is nil after an overflow that is to fail.
     func carryOut(on bytes: inout [UInt8]) -> Int64? {

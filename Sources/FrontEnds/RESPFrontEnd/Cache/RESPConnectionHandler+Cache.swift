@@ -35,7 +35,7 @@ extension RESPConnectionHandler {
         let shape = call.shape
         if startUnchecked(request, shape, slot: number) { return }
         if mayWait, !lacksDatabase { return startWait(call, as: id, slot: number) }
-        perform(request, as: id, slot: number, askedAt: number, keepsValues: shape.showsValues) { result in
+        perform(request, as: id, slot: number, askedAt: number, part: shape.part) { result in
             self.flights.end(request)
             let reply =
                 if case .watch(let keys) = request {
@@ -82,8 +82,7 @@ extension RESPConnectionHandler {
         as id: CommandID,
         slot: UInt64,
         askedAt: UInt64,
-        keepsValues: Bool = true,
-
+        part: ReadPart? = nil,
         completion: @escaping (CacheResult) -> Void
     ) {
         // EXEC has judged each of its commands, because a SELECT may stand among them.
@@ -96,7 +95,7 @@ extension RESPConnectionHandler {
             request,
             as: table[id].name,
             scripts: host,
-            keepsValues: keepsValues,
+            part: part,
             isUse: isUse(id),
             mayFlush: id.has(.flush)
         ) {

@@ -62,6 +62,9 @@ package struct CacheEncoder: Sendable {
             do { writer.integer(try HyperLogLog.estimate(ofUnion: values)) } catch { return Problem(error).line }
         case .read(let value):
             guard value.collection == nil || !shape.needsString else { return Problem(CacheRefusal.wrongType).line }
+            if let part = shape.part, part != .presence {
+                return write(part.extract(from: result), shape, into: &writer)
+            }
             read(value, shape, into: &writer)
         case .reads(let values) where shape == .existing: writer.integer(values.count { $0.value != nil })
         case .reads(let values):
@@ -89,20 +92,13 @@ package struct CacheEncoder: Sendable {
 
     private func read(_ read: CacheRead, _ shape: ReplyShape, into writer: inout some ReplySink) {
         switch shape {
-        case .length: writer.integer(read.value?.count ?? 0)
         case .type: writer.simple(read.value == nil ? "none" : KeyType(read.collection?.type).name)
-        case .bit(let field): writer.integer(Int(field.read(from: read.value ?? [])))
-        case .bitFields(let fields):
-            written(.numbers(fields.map { $0.read(from: read.value ?? []) }), shape, into: &writer)
-        case .bits(let question): writer.integer(question.answer(for: read.value))
         case .usage(let keyBytes) where read.value != nil:
             writer.integer(keyBytes + (read.collection?.cost ?? read.value?.count ?? 0) + CacheEntry.overhead)
         case .references where read.value != nil: writer.integer(1)
         case .encoding:
             let word = read.value.map { StrictInteger.parse($0) != nil ? "int" : $0.count <= 44 ? "embstr" : "raw" }
             bulk((read.collection?.encoding ?? word).map { Array($0.utf8) }, into: &writer)
-        case .range(let start, let end):
-            writer.bulk(read.value.map { Array(ReadPart.bytes(of: $0, from: start, to: end)) } ?? [])
         case .timeToLive(let isSeconds):
             writer.integer(time(read.timeToLive.map(Int64.init(clamping:)), of: read, isSeconds))
         case .expiry(let isSeconds):

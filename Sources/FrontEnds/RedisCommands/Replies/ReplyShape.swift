@@ -44,13 +44,6 @@ package enum ReplyShape: Equatable {
         }
     }
 
-    package var showsValues: Bool {
-        switch self {
-        case .length, .type, .timeToLive, .expiry, .existing, .bit, .bitFields: false
-        default: true
-        }
-    }
-
     /// What it shows of a value, if that is less than all of it.
     package var part: ReadPart? {
         switch self {
@@ -59,6 +52,7 @@ package enum ReplyShape: Equatable {
         case .bit(let field): .fields([field])
         case .bitFields(let fields): .fields(fields)
         case .range(let start, let end): .range(start, end)
+        case .bits(let question): .bits(question)
         default: nil
         }
     }

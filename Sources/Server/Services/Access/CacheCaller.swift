@@ -32,7 +32,7 @@ package final class CacheCaller {
         _ request: CacheRequest,
         as name: @autoclosure () -> String,
         scripts host: ScriptHost? = nil,
-        keepsValues: Bool = true,
+        part: ReadPart? = nil,
         isUse: Bool = true,
         mayFlush: Bool = true,
         completion: @escaping (CacheResult) -> Void
@@ -42,7 +42,7 @@ package final class CacheCaller {
             return service.perform(
                 request,
                 scripts: host,
-                keepsValues: keepsValues,
+                part: part,
                 isUse: isUse,
                 completion: completion
             )
@@ -54,7 +54,7 @@ package final class CacheCaller {
         let (accessContext, name, permissions) = (accessContext, name(), request.permissions(of: accessContext.login))
         do { try accessContext.require(permissions, for: name) } catch { return completion(.failed(error)) }
         let isShown = { (key: CacheKey) in accessContext.login.may(.cache(.read, key)) }
-        service.perform(request, showing: isShown, scripts: host, keepsValues: keepsValues, isUse: isUse) { result in
+        service.perform(request, showing: isShown, scripts: host, part: part, isUse: isUse) { result in
             accessContext.record(name, permissions, ServiceResult.cache(result).problem)
             completion(result)
         }

@@ -116,6 +116,9 @@ extension ReadPart: ByteCodable {
         case .length: writer.u8(2)
         case .fields(let fields): writer.put(Byte(3), fields)
         case .range(let start, let end): writer.put(Byte(4), start, end)
+        case .bits(let question):
+            writer.put(Byte(5), question.sought, question.countsBits)
+            writer.put(Int64(question.start), question.end.map { Int64($0) })
         }
     }
 
@@ -125,6 +128,12 @@ extension ReadPart: ByteCodable {
         case 2: self = .length
         case 3: self = try .fields(reader.elements())
         case 4: self = try .range(reader.read(), reader.read())
+        case 5:
+            var question = BitQuestion(sought: try reader.read())
+            question.countsBits = try reader.bool()
+            question.start = Int(try reader.read() as Int64)
+            question.end = (try reader.read() as Int64?).map { Int($0) }
+            self = .bits(question)
         case let tag: throw .unknownTag(what: "part of a value", value: UInt64(tag))
         }
     }

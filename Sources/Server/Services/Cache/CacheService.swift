@@ -34,34 +34,23 @@ package final class CacheService {
 
     /// `completion` is called exactly once, possibly before this returns. Lists have only the keys that are shown.
     ///
-    /// - Parameter keepsValues: A read whose caller drops the values at once needs no room for them.
+    /// - Parameter part: What the caller wants of the values that are read. The result may have more than that.
     /// - Parameter isUse: Whether the keys that are read are kept from eviction.
     /// - Parameter isLookup: Whether a client has asked for the read, which a pop's own look is not.
     func perform(
         _ request: CacheRequest,
         showing isShown: @escaping (CacheKey) -> Bool = { _ in true },
         scripts host: ScriptHost? = nil,
-        keepsValues: Bool = true,
+        part: ReadPart? = nil,
         isUse: Bool = true,
         isLookup: Bool = true,
         completion: @escaping (CacheResult) -> Void
     ) {
         switch request {
-        case .read(let key):
-            port.read(key, CacheReadOptions(timeout: timeout)) { [self] result in
-                switch result {
-                case .found(let read) where keepsValues && !budget.hasRoom(for: read.value?.count ?? 0):
-                    completion(.failed(Problem(budget.shortfall(of: read.value?.count ?? 0))))
-                case .found(let read):
-                    if isUse, read.value != nil { port.noteUses(of: [key]) }
-                    if isLookup { lookups.count(isFound: read.value != nil) }
-                    completion(.read(read))
-                case .failed(let failure): completion(.failed(Problem(failure)))
-                }
-            }
+        case .read(let key): read(key, part, isUse: isUse, isLookup: isLookup, completion)
         case .write(let key, let operation, let options): write(key, operation, options) { completion(CacheResult($0)) }
         case .readMany(let keys):
-            consistentRead(keys, keepsValues) { [self] result in
+            consistentRead(keys, part == nil) { [self] result in
                 if case .reads(let reads) = result {
                     if isUse { port.noteUses(of: zip(keys, reads).filter { $1.value != nil }.map(\.0)) }
                     for read in reads where isLookup { lookups.count(isFound: read.value != nil) }
@@ -100,6 +89,43 @@ package final class CacheService {
             }
             ResealWalk(encryption, completion).begin(cursor: cursor, count: count)
         }
+    }
+
+    private func read(
+        _ key: CacheKey,
+        _ part: ReadPart?,
+        isUse: Bool,
+        isLookup: Bool,
+        _ completion: @escaping (CacheResult) -> Void
+    ) {
+        if let part, let (result, exists) = port.held(part, of: key) {
+            return completion(admit(result, of: key, part, exists: exists, isUse: isUse, isLookup: isLookup))
+        }
+        port.read(key, CacheReadOptions(timeout: timeout)) { [self] result in
+            switch result {
+            case .found(let read):
+                let found = part?.extract(from: .read(read)) ?? .read(read)
+                completion(admit(found, of: key, part, exists: read.value != nil, isUse: isUse, isLookup: isLookup))
+            case .failed(let failure): completion(.failed(Problem(failure)))
+            }
+        }
+    }
+
+    /// Counts a read, unless the node has no room for its result.
+    @inline(__always) private func admit(
+        _ result: CacheResult,
+        of key: CacheKey,
+        _ part: ReadPart?,
+        exists: Bool,
+        isUse: Bool,
+        isLookup: Bool
+    ) -> CacheResult {
+        if part?.needsRoom ?? true, case let bytes = result.weight, !budget.hasRoom(for: bytes) {
+            return .failed(Problem(budget.shortfall(of: bytes)))
+        }
+        if isUse, exists { port.noteUses(of: [key]) }
+        if isLookup { lookups.count(isFound: exists) }
+        return result
     }
 
     /// Ends a request in a turn of its own if it has so many keys or commands that its answer takes a while.
@@ -228,6 +254,17 @@ package final class CacheService {
         case .success(let value): body(value)
         case .failure(let failure): .failed(Problem(failure))
         }
+    }
+}
+
+extension CachePort {
+    /// Returns nil unless the node has a line of the key, and that is no collection.
+    fileprivate func held(_ part: ReadPart, of key: CacheKey) -> (result: CacheResult, exists: Bool)? {
+        var found: (CacheResult, Bool)?
+        _ = key.bytes.withUnsafeBytes { name in
+            withHit(name, at: hitTime(), isUse: false) { found = (part.extract(from: $0), $0.exists) }
+        }
+        return found
     }
 }
 

@@ -152,7 +152,7 @@ package final class CollectionWait {
         guard !room.flowing.contains(keys[position]) || turn?.isFirst(at: position) == false else {
             return take(at: position)
         }
-        service.perform(.read(keys[position]), keepsValues: false, isLookup: false) { [self] in
+        service.perform(.read(keys[position]), part: .presence, isLookup: false) { [self] in
             guard case .read(let read) = $0 else { return end($0) }
             // As in Redis, a key that gets another type does not end a wait.
             let isWorthTrying = place == nil ? read.value != nil : read.collection?.type == type
