@@ -98,6 +98,31 @@ extension RealProcesses {
             }
         }
 
+        @Test(
+            "a node starts on a full btrfs, wherever its kill has met the log's next segment",
+            arguments: ["next", "next.tmp", "large.tmp", nil]
+        )
+        func start(segment: String?) throws {
+            try Tools.need("mkfs.btrfs")
+            let disk = try LoopFileSystem(mebibytes: 128, isBtrfs: true)
+            let settings = ["--wal-segment-bytes", "4MiB", "--shards", "1"]
+            try withCluster(nodes: 1, settings: settings, dataRoot: disk.path) { cluster in
+                let node = cluster.nodes[0]
+                let log = node.dataDirectory + "/wal/"
+                #expect(try node.connect().command("SET", "key", "value").errorText == nil)
+                try node.kill()
+                try require(["rm", "-f", log + "next", log + "next.tmp"])
+                if let segment { try require(["fallocate", "--length", "4M", log + segment]) }
+                // Btrfs finds more room once it has written all that it has in memory.
+                for _ in 0..<3 {
+                    try disk.fill()
+                    try require(["sync", "--file-system", disk.path])
+                }
+                try cluster.startAll()
+                #expect(try node.connect().command("GETDEL", "key").text == "value")
+            }
+        }
+
         /// Moves a node's data to the small disk, with the node down meanwhile.
         private func move(_ node: TestNode, to disk: LoopFileSystem, in cluster: TestCluster) throws {
             try node.kill()

@@ -59,7 +59,7 @@ final class LoopFileSystem: Sendable {
         guard file >= 0 else { throw TestFailure("cannot fill \(path): errno \(errno)") }
         defer { close(file) }
         let block = [UInt8](repeating: 0x55, count: 4_096)
-        while freeBytes > spared {
+        while spared == 0 || freeBytes > spared {
             if write(file, block, block.count) < 0 {
                 guard errno == ENOSPC else { throw TestFailure("filling \(path): errno \(errno)") }
                 return

@@ -165,14 +165,17 @@ package final class DataDirectory: Sendable {
     private static func begin(_ identity: NodeIdentity, in path: String, _ files: FileSystem) throws(StorageError) {
         let bytes = identity.encoded()
         try io { () throws(FileFailure) in
-            do throws(FileFailure) {
-                try files.replaceFile(path + "/identity", with: bytes)
-            } catch {
-                // A file that an earlier version made on btrfs needs room even to be written over (`File.keepBlocks`).
-                // The log's next segment has some, and is made again.
-                let next = path + "/wal/" + SegmentPreparer.readyName
-                guard error.shortage == .space, files.calls.unlink(next) == 0 else { throw error }
-                try files.replaceFile(path + "/identity", with: bytes)
+            while true {
+                do throws(FileFailure) {
+                    try files.replaceFile(path + "/identity", with: bytes)
+                    break
+                } catch {
+                    // Btrfs keeps so short a file among its metadata, and needs room even to write over it.
+                    guard error.shortage == .space,
+                        SegmentPreparer.giveUpRoom(in: path + "/wal", files)
+                            || SnapshotReserve.giveUpRoom(in: path + "/snapshots", files)
+                    else { throw error }
+                }
             }
             // Its ticket must not bring a directory that is emptied by hand back as the same node.
             if files.exists(path + "/founding") { try files.removeDurably(path + "/founding") }

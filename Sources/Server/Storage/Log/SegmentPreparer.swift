@@ -40,10 +40,15 @@ final class SegmentPreparer: Sendable {
     /// The size of one write. Linux caches it as one piece, which each later sync of a part of it has to walk.
     private static let pieceBytes = 16 << 10
 
-    static let readyName = "next"
-    var readyPath: String { directory + "/" + Self.readyName }
-    private var workPath: String { directory + "/next.tmp" }
-    private var largePath: String { directory + "/large.tmp" }
+    private static let names = (ready: "/next", work: "/next.tmp", large: "/large.tmp")
+    var readyPath: String { directory + Self.names.ready }
+    private var workPath: String { directory + Self.names.work }
+    private var largePath: String { directory + Self.names.large }
+
+    /// Removes one of the unused segments that an earlier incarnation has left. Returns false if there is none.
+    static func giveUpRoom(in directory: String, _ files: FileSystem) -> Bool {
+        [names.large, names.work, names.ready].contains { files.calls.unlink(directory + $0) == 0 }
+    }
 
     init(_ data: DataDirectory, settings: LogSettings) {
         directory = data.logPath

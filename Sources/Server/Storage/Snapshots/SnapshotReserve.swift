@@ -18,6 +18,7 @@ package final class SnapshotReserve: Sendable {
     private static let blockBytes = 4 << 10
     /// The most that is allocated while others wait for the file.
     private static let stepBytes = 16 << 20
+    private static let name = "/reserve"
 
     let path: String
     /// The bytes that are kept beyond the claims, for the writes that are under way when the disk fills.
@@ -34,7 +35,7 @@ package final class SnapshotReserve: Sendable {
         self.directory = directory
         calls = directory.files.calls
         self.spareBytes = spareBytes
-        path = directory.snapshotPath + "/reserve"
+        path = directory.snapshotPath + Self.name
     }
 
     var heldBytes: Int { size.load(ordering: .relaxed) }
@@ -104,6 +105,14 @@ package final class SnapshotReserve: Sendable {
     func makeRoom(for bytes: Int) {
         let lacking = bytes - freeBytes
         if lacking > 0, lacking <= heldBytes { release(lacking) }
+    }
+
+    /// Shortens the file of a node that is starting. It gives little at a time, because the log could take the rest.
+    /// Returns false if nothing is left.
+    static func giveUpRoom(in directory: String, _ files: FileSystem) -> Bool {
+        guard let file = try? File(directory + name, O_WRONLY, calls: files.calls), let held = try? file.size()
+        else { return false }
+        return held > 0 && (try? file.truncate(to: max(0, held - (1 << 20)))) != nil
     }
 
     /// Gives about so many bytes back to the disk. Returns false if there were none.
