@@ -38,6 +38,17 @@ struct StoreCodecTests {
         }
     }
 
+    @Test("a long value has its own digest after a new expiry, and after another value of its length")
+    func longValues() throws {
+        var store = CacheStore()
+        var value = [UInt8](repeating: 1, count: 1_000)
+        for index in UInt64(1)...4 {
+            if index == 3 { value[500] = 2 }
+            store.put(CacheKey("long"), value, index, expiresAt: 1_000 * index)
+            expectSame(store, try CacheStore.decoded(store.encoded))
+        }
+    }
+
     @Test("the end of the bytes is found out wherever it comes")
     func truncation() {
         let bytes = Self.example().encoded

@@ -60,8 +60,10 @@ struct StoreRecord {
         sum = StableHash.combine(sum, expiresAt)
         guard exists else { return sum }
         sum = StableHash.combine(sum, UInt64(valueCount))
-        return StableHash.combine(sum, isOutside ? tail.loadUnaligned(as: UInt64.self) : StableHash.bytes(tail))
+        return StableHash.combine(sum, valueHash)
     }
+
+    var valueHash: UInt64 { isOutside ? tail.loadUnaligned(as: UInt64.self) : StableHash.bytes(tail) }
 
     /// Returns a number below zero if the record comes before the key, and zero if it is the key's.
     @inline(__always) func compare(to other: UnsafeRawBufferPointer, _ hash: UInt64) -> Int {
@@ -87,7 +89,8 @@ struct StoreRecord {
             + entry.key.count + (count > maxInlineBytes ? outsideBytes : count)
     }
 
-    static func write(_ entry: BorrowedEntry, length: Int, to start: UnsafeMutableRawPointer) {
+    /// - Parameter valueHash: That of a long value, if it is known.
+    static func write(_ entry: BorrowedEntry, length: Int, valueHash: UInt64?, to start: UnsafeMutableRawPointer) {
         var next = start
         func put<Number: FixedWidthInteger & BitwiseCopyable>(_ number: Number) {
             next.storeBytes(of: number, as: Number.self)
@@ -111,7 +114,7 @@ struct StoreRecord {
         copy(entry.key)
         guard let value = entry.value else { return }
         guard isOutside else { return copy(value) }
-        put(StableHash.bytes(value))
+        put(valueHash ?? StableHash.bytes(value))
         put(UInt32(value.count))
     }
 

@@ -79,9 +79,15 @@ struct StoreSlab: Sendable {
 
     mutating func put(_ entry: BorrowedEntry, sharing array: [UInt8]?, at offset: Int, replaces: Bool) {
         let length = StoreRecord.length(of: entry)
+        let valueHash = replaces && !outside.isEmpty ? keptHash(of: entry.value, at: offset) : nil
         resize(at: offset, from: replaces ? vacate(at: offset) : 0, to: length)
         bytes.withUnsafeMutableBytes {
-            StoreRecord.write(entry, length: length, to: $0.baseAddress.unsafelyUnwrapped + offset)
+            StoreRecord.write(
+                entry,
+                length: length,
+                valueHash: valueHash,
+                to: $0.baseAddress.unsafelyUnwrapped + offset
+            )
         }
         if offset == 0 { firstHash = entry.hash }
         guard let borrowed = entry.value, borrowed.count > StoreRecord.maxInlineBytes else { return }
@@ -89,6 +95,15 @@ struct StoreSlab: Sendable {
         // Spare room, as APPEND leaves it, would be memory that nobody counts.
         if value.capacity > value.count + value.count / 8 { value = value.withUnsafeBufferPointer { Array($0) } }
         outside.insert(value, at: outsideCount(before: offset))
+    }
+
+    /// Returns the record's hash of its long value if the new value is the same array, as after a change of its expiry.
+    private func keptHash(of value: UnsafeRawBufferPointer?, at offset: Int) -> UInt64? {
+        guard let value, withRecord(at: offset, { $0.isOutside }) else { return nil }
+        let isSame = outside[outsideCount(before: offset)].withUnsafeBytes {
+            $0.baseAddress == value.baseAddress && $0.count == value.count
+        }
+        return isSame ? withRecord(at: offset) { $0.valueHash } : nil
     }
 
     mutating func changeCollection(at offset: Int, _ body: (inout CacheCollection) -> Void) {
