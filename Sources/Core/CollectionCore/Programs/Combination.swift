@@ -129,8 +129,10 @@ package struct Combination: Sendable, Equatable {
         let most = CollectionLimits.pageBytes
         let taken = lookups.candidates[first].members.takeFirst(limits.batchMembers, maxBytes: most)
         if lookups.candidates[first].members.count == 0 { lookups.candidates.removeFirst() }
-        lookups.batch = taken.all.map { [result = lookups.result] in
-            Member(name: $0.name, value: merge($0.value, of: source, into: result.value(of: $0.name)))
+        lookups.batch = taken.all
+        for place in lookups.batch.indices where type == .sortedSet {
+            let earlier = kind == .union ? lookups.result.value(of: lookups.batch[place].name) : nil
+            lookups.batch[place].value = merge(lookups.batch[place].value, of: source, into: earlier)
         }
         lookups.unpassed = lookups.filters
         return true
@@ -197,12 +199,12 @@ package struct Combination: Sendable, Equatable {
     }
 
     /// Returns the value that a member has after this source. What is not a number counts as zero, as in Redis.
-    private func merge(_ value: [UInt8], of source: Source, into earlier: @autoclosure () -> [UInt8]?) -> [UInt8] {
+    private func merge(_ value: [UInt8], of source: Source, into earlier: [UInt8]?) -> [UInt8] {
         guard type == .sortedSet else { return [] }
         var number = source.type == .set ? 1 : Score(bytes: value).number
         if source.place < weights.count { number *= weights[source.place] }
         if number.isNaN, kind == .union { number = 0 }
-        if let old = earlier().map({ Score(bytes: $0).number }) {
+        if let old = earlier.map({ Score(bytes: $0).number }) {
             switch aggregate {
             case .sum: number += old
             case .min: number = .minimum(number, old)

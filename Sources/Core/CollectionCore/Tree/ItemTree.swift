@@ -44,9 +44,11 @@ package struct ItemTree: Sendable {
     func rank(of key: [UInt8]) -> Int { key.withUnsafeBytes { root.rank(of: ItemKey(bytes: $0, isPrefix: false)) } }
 
     /// Shows `body` the rest of the only item that begins with the key.
-    func find<Result>(_ key: [UInt8], _ body: (Bytes) -> Result) -> Result? {
+    func find<Result>(_ key: [UInt8], _ body: (Bytes) -> Result) -> Result? { key.withUnsafeBytes { find($0, body) } }
+
+    func find<Result>(_ key: Bytes, _ body: (Bytes) -> Result) -> Result? {
         var found: Result?
-        key.withUnsafeBytes { root.find(ItemKey(bytes: $0, isPrefix: true)) { found = body($0) } }
+        root.find(ItemKey(bytes: key, isPrefix: true)) { found = body($0) }
         return found
     }
 

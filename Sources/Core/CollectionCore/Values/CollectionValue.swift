@@ -97,8 +97,8 @@ package struct CollectionValue: Sendable, Equatable {
         // Each write of a new key asks this, and need not make an item for it.
         guard count > 0 else { return nil }
         return type == .sortedSet
-            ? index.find(Layout.hashed.item(name: name), body)
-            : items.find(type.layout.item(name: name), body)
+            ? Layout.hashed.withItem(name: name) { index.find($0, body) }
+            : type.layout.withItem(name: name) { items.find($0, body) }
     }
 
     func value(of name: [UInt8]) -> [UInt8]? { withValue(of: name) { Array($0) } }

@@ -24,15 +24,32 @@ enum Layout: UInt8, ByteCodable, Sendable {
     /// The id and the fields.
     case timed = 4
 
-    func item(name: [UInt8], value: [UInt8] = []) -> [UInt8] {
-        var writer = ByteWriter(capacity: 12 + name.count + value.count)
-        if self == .hashed {
-            writer.u64(name.withUnsafeBytes(StableHash.bytes).byteSwapped)
-            writer.varint(UInt64(name.count))
+    func item(name: [UInt8], value: [UInt8] = []) -> [UInt8] { withItem(name: name, value: value) { Array($0) } }
+
+    /// Lends the item, so that a search allocates nothing.
+    @inline(__always)
+    func withItem<Result>(name: [UInt8], value: [UInt8] = [], _ body: (Bytes) -> Result) -> Result {
+        withUnsafeTemporaryAllocation(byteCount: 18 + name.count + value.count, alignment: 1) { item in
+            var end = 0
+            func append(_ bytes: Bytes) {
+                UnsafeMutableRawBufferPointer(rebasing: item[end...]).copyMemory(from: bytes)
+                end += bytes.count
+            }
+            if self == .hashed {
+                item.storeBytes(of: name.withUnsafeBytes(StableHash.bytes).bigEndian, as: UInt64.self)
+                end = 8
+                var length = name.count
+                repeat {
+                    item[end] = UInt8(length & 0x7f) | (length < 0x80 ? 0 : 0x80)
+                    end += 1
+                    length >>= 7
+                } while length > 0
+            }
+            if self == .scored { value.withUnsafeBytes(append) }
+            name.withUnsafeBytes(append)
+            if self != .scored { value.withUnsafeBytes(append) }
+            return body(Bytes(rebasing: item[..<end]))
         }
-        writer.bytes += self == .scored ? value : name
-        writer.bytes += self == .scored ? name : value
-        return writer.bytes
     }
 
     @inline(__always)
