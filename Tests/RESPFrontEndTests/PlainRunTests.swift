@@ -71,6 +71,17 @@ struct PlainRunTests {
         #expect(try talk.say("MGET a b") == "*2/$1/1/$1/2/" && cache.calls == ["snapshot a b"])
     }
 
+    @Test("so are EXISTS and TOUCH, however long the values are", arguments: ["EXISTS", "TOUCH"])
+    func exists(command: String) throws {
+        let talk = try CacheTalk()
+        let cache = talk.cache
+        cache.hasHits = true
+        cache.store(CacheKey("a"), Array(repeating: 49, count: 1 << 20))
+        #expect(try talk.say("\(command) a b a") == ":2/" && cache.calls.isEmpty)
+        cache.beforeStamp = { [unowned cache] in cache.store(CacheKey("b"), [50]) }
+        #expect(try talk.say("\(command) a b a") == ":3/" && cache.calls == ["snapshot a b a"])
+    }
+
     @Test("a script that has only read runs on the lines, until one changes meanwhile or it writes")
     func scripts() throws {
         let talk = try CacheTalk()

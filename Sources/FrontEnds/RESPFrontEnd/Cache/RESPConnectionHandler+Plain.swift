@@ -151,8 +151,8 @@ extension RESPConnectionHandler {
 
     // MARK: Several hits
 
-    /// Answers an MGET. Returns false, and writes nothing, unless all keys are hits of one moment.
-    func answerFromLines(_ arguments: RESPArguments) -> Bool {
+    /// Answers MGET, EXISTS or TOUCH. Returns false, and writes nothing, unless all keys are hits of one moment.
+    func answerFromLines(_ arguments: RESPArguments, as id: CommandID) -> Bool {
         guard takesPlainCommands, replies.isEmpty, arguments.count <= LoopTurns.items,
             budget.hasRoom(for: RequestBudget.unit), let hits = cache?.hits(in: database)
         else { return false }
@@ -162,12 +162,15 @@ extension RESPConnectionHandler {
         var found = 0
         var lookups = KeyLookups()
         var room = Self.flushBytes
-        writer.array(arguments.count - 1)
+        let (showsValues, isUse) = (id == .mget, !id.has(.look))
+        if showsValues { writer.array(arguments.count - 1) }
         for place in 1..<arguments.count where room >= 0 {
-            let isHit = hits.get(arguments[place]) { hit in
-                room -= hit.value.count
+            let isHit = hits.get(arguments[place], isUse: isUse) { hit in
                 lookups.count(isFound: hit.exists)
-                if room >= 0 { writer.write(hit) }
+                if showsValues {
+                    room -= hit.value.count
+                    if room >= 0 { writer.write(hit) }
+                }
                 if needsSecondLook { stamps.append(HitStamp(version: hit.version, exists: hit.exists)) }
             }
             guard isHit else { break }
@@ -181,8 +184,9 @@ extension RESPConnectionHandler {
             hits.discount(found)
             return false
         }
+        if !showsValues { writer.integer(lookups.found) }
         tally.lookups.add(lookups)
-        finishWithoutSlot(.mget, writtenFrom: start)
+        finishWithoutSlot(id, writtenFrom: start)
         return true
     }
 

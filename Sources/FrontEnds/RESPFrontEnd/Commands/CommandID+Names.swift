@@ -40,6 +40,7 @@ extension CommandID {
     static let setex = CommandTable.shared.id(of: "SETEX")
     static let mget = CommandTable.shared.id(of: "MGET")
     static let hget = CommandTable.shared.id(of: "HGET")
+    static let exists = CommandTable.shared.id(of: "EXISTS")
     static let touch = CommandTable.shared.id(of: "TOUCH")
     static let lockWatch = CommandTable.shared.id(of: "LOCK.WATCH")
     static let lockUnwatch = CommandTable.shared.id(of: "LOCK.UNWATCH")

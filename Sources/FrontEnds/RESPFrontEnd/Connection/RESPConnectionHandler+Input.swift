@@ -124,7 +124,7 @@ extension RESPConnectionHandler {
     private func accept(_ id: CommandID, _ command: RESPCommand, _ arguments: RESPArguments) throws {
         if transaction.isOpen || !id.has([.cache, .own]), try acceptTransactional(id, command, arguments) { return }
         if id.has(.data) {
-            if id == .mget, answerFromLines(arguments) { return }
+            if id == .mget || id == .exists || id == .touch, answerFromLines(arguments, as: id) { return }
             let call = try table[id].parse(arguments, in: database, context: services)
             if case .script(let script) = call.request, answerFromLines(script, as: id) { return }
             return accept(id, call)

@@ -138,10 +138,10 @@ package final class CacheCaller {
         fileprivate let database: CacheDatabase
 
         @inline(__always)
-        package func get(_ key: UnsafeRawBufferPointer, _ body: (CacheHit) -> Void) -> Bool {
+        package func get(_ key: UnsafeRawBufferPointer, isUse: Bool = true, _ body: (CacheHit) -> Void) -> Bool {
             guard login?.may(.read, key: key, in: database.number) != false else { return false }
-            guard database.needsMark(key) else { return port.withHit(key, at: now, isUse: true, body) }
-            return database.withMark(key) { port.withHit($0, at: now, isUse: true, body) }
+            guard database.needsMark(key) else { return port.withHit(key, at: now, isUse: isUse, body) }
+            return database.withMark(key) { port.withHit($0, at: now, isUse: isUse, body) }
         }
 
         @inline(__always)
