@@ -96,6 +96,23 @@ import Testing
         #expect(try FileSystem(.tested).list(directory.data).allSatisfy { !$0.hasSuffix(".tmp") })
     }
 
+    @Test(
+        "where even the identity needs room, a start takes that of an unused segment or of the reserve",
+        arguments: ["/wal/next", "/wal/next.tmp", "/wal/large.tmp", "/snapshots/reserve"]
+    )
+    func roomForIdentity(name: String) throws {
+        do { _ = try directory.open() }
+        let (path, files) = (directory.data + name, FileSystem(.tested))
+        try files.replaceFile(path, with: [1])
+        var calls = FileSystemCalls.unsynced
+        calls.pwrite = { file, bytes, offset in
+            guard (try? files.readFile(path)) == [1] else { return TestDisk.calls.pwrite(file, bytes, offset) }
+            errno = ENOSPC
+            return -1
+        }
+        #expect(try directory.open(calls: calls).identity.incarnation == 2)
+    }
+
     @Test("a damaged identity is reported, whichever bit it is; a newer format is named") func damaged() throws {
         do { _ = try directory.open() }
         let path = directory.data + "/identity"
